@@ -27,6 +27,7 @@ interface VerifyArguments {
   readonly model: Model | FileUrl;
   readonly strict: boolean;
   readonly siblings: boolean;
+  readonly perKey: boolean;
   readonly independent?: boolean;
   readonly timeLimit: number;
   readonly json: boolean;
@@ -49,6 +50,7 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
     )
     .option('--strict', 'transactions: also require real-time order (strict serializability)', false)
     .option('--siblings', 'sessions: the store keeps concurrent puts to a key as siblings', false)
+    .option('--per-key', 'sessions: check the guarantees for each key separately', false)
     .option('--independent', 'values are the [key value] pairs of jepsen.independent')
     .option('--no-independent', 'values that are pairs contain no key')
     .addOption(
@@ -82,6 +84,10 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
     );
   if (options.siblings && options.model !== 'sessions')
     throw new UsageError('--siblings requires --model sessions. The other models have one value per key');
+  if (options.perKey && options.model !== 'sessions')
+    throw new UsageError(
+      '--per-key requires --model sessions. The kv model always checks each key separately',
+    );
   const history = await read(path, options);
   const findings = await check(history, options);
   writeOut(
@@ -111,7 +117,7 @@ async function read(path: string, { model, independent }: VerifyArguments): Prom
 
 async function check(
   history: History,
-  { model, strict, siblings, timeLimit }: VerifyArguments,
+  { model, strict, siblings, perKey, timeLimit }: VerifyArguments,
 ): Promise<Findings> {
   const limits: CheckLimits = { clock: realClock, timeLimitMs: timeLimit };
   switch (model) {
@@ -121,7 +127,7 @@ async function check(
     case 'transactions':
       return checkSerializability(history, { limits, realTime: strict });
     case 'sessions':
-      return checkSessions(history, limits, { siblings });
+      return checkSessions(history, limits, { siblings, perKey });
     default:
       return checkLinearizability(history, await loadModel(model), limits);
   }

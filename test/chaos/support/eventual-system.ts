@@ -71,7 +71,7 @@ export class EventualSystem implements ChaosSystem {
     for (const [key, value] of this.#acknowledged)
       if (entries.get(key) !== value)
         throw new Violation('what was acknowledged stays', `${key} is ${entries.get(key)}, not ${value}`);
-    assertOk('session guarantees', checkSessions(this.#recorder.history, LIMITS, { siblings: true }));
+    assertOk('session guarantees', checkSessions(this.#recorder.history, LIMITS, { perKey: true }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -33,7 +33,7 @@ export interface PutRange {
   readonly end: number;
 }
 
-/** The operations of all sessions. */
+/** The operations of all sessions, on all keys or on one. */
 export interface SessionHistory {
   /** Indexed by put number. */
   readonly puts: readonly SessionPut[];
@@ -44,14 +44,27 @@ export interface SessionHistory {
 }
 
 /**
- * Extracts the puts and gets of a history. @throws BadHistoryError if it contains other operations or values
- * are not unique.
+ * Extracts the puts and gets of a history, in parts that are checked independently: one part for each key
+ * with `perKey`, and otherwise a single part.
+ * @throws BadHistoryError if the history contains other operations or values are not unique.
  */
-export function sessionHistoryOf(history: History): SessionHistory {
+export function sessionHistoriesOf(history: History, perKey: boolean): SessionHistory[] {
+  if (!perKey) return [sessionHistoryOf(history, history.operations)];
+  const byKey = new Map<string, Operation[]>();
+  for (const operation of history.operations) {
+    const key = textOf(operation.key);
+    const ofKey = byKey.get(key) ?? [];
+    byKey.set(key, ofKey);
+    ofKey.push(operation);
+  }
+  return [...byKey.values()].map((operations) => sessionHistoryOf(history, operations));
+}
+
+function sessionHistoryOf(history: History, operations: readonly Operation[]): SessionHistory {
   const byKey = new Map<string, SessionPut[]>();
   const byVersion = new Map<string, SessionPut>();
   const gets: Operation[] = [];
-  for (const operation of history.operations) {
+  for (const operation of operations) {
     const { f, key, argument, outcome, invoked } = operation;
     checkForm(history, operation);
     if (f === 'get') {

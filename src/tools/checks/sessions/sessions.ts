@@ -9,7 +9,7 @@ import {
   OUT_OF_MEMORY,
   OUT_OF_TIME,
 } from '../verdict.ts';
-import { type SessionHistory, sessionHistoryOf } from './session-history.ts';
+import { type SessionHistory, sessionHistoriesOf } from './session-history.ts';
 import { SessionReasons } from './session-reasons.ts';
 import { findPutCycle, SESSION_GUARANTEES, type SessionGuarantee, Visibility } from './visibility.ts';
 
@@ -30,9 +30,14 @@ export interface SessionCheckOptions {
    * put that supersedes it.
    */
   readonly siblings?: boolean;
+  /**
+   * Set this if the store orders only the operations on the same key, as the `eventual` protocol does. The
+   * guarantees are then checked as if each key had a history of its own.
+   */
+  readonly perKey?: boolean;
 }
 
-const OPTIONS = optionsOf<SessionCheckOptions>({ siblings: flag });
+const OPTIONS = optionsOf<SessionCheckOptions>({ siblings: flag, perKey: flag });
 
 /** Memory limit in bits. The check needs one bit for each pair of an operation and a put. */
 const BITS_MAX = 8 * 256 * 1024 * 1024;
@@ -52,21 +57,29 @@ export function checkSessions(
 ): Findings<SessionAnomaly> {
   checkOption(HISTORY, history, 'history');
   checkOptions(OPTIONS, options);
-  const { siblings = false } = options;
+  const { siblings = false, perKey = false } = options;
   const deadline = deadlineOf(limits);
-  const sessions = sessionHistoryOf(history);
-  const violations: SessionAnomaly[] = wrongReads(history, sessions);
-  const { puts, steps } = sessions;
-  if (puts.length * (2 * puts.length + steps.length) > BITS_MAX) return conclude(violations, OUT_OF_MEMORY);
-  if (contradiction(history, sessions, SESSION_GUARANTEES, siblings) !== undefined) {
-    for (const guarantees of subsets()) {
-      if (violations.some((known) => isSubset(known.guarantees, guarantees))) continue;
+  const parts = sessionHistoriesOf(history, perKey);
+  const violations: SessionAnomaly[] = wrongReads(history, parts);
+  const broken = parts
+    .filter(fitsInMemory)
+    .filter(
+      (part) => !deadline() && contradiction(history, part, SESSION_GUARANTEES, siblings) !== undefined,
+    );
+  for (const guarantees of subsets()) {
+    for (const part of broken) {
+      if (violations.some((known) => isSubset(known.guarantees, guarantees))) break;
       if (deadline()) break;
-      const found = contradiction(history, sessions, guarantees, siblings);
+      const found = contradiction(history, part, guarantees, siblings);
       if (found !== undefined) violations.push(found);
     }
   }
+  if (!parts.every(fitsInMemory)) return conclude(violations, OUT_OF_MEMORY);
   return conclude(violations, deadline() ? OUT_OF_TIME : undefined);
+}
+
+function fitsInMemory({ puts, steps }: SessionHistory): boolean {
+  return puts.length * (2 * puts.length + steps.length) <= BITS_MAX;
 }
 
 function conclude(
@@ -128,8 +141,10 @@ function contradiction(
   };
 }
 
-function wrongReads(history: History, { wrongReads }: SessionHistory): SessionAnomaly[] {
-  return wrongReads.slice(0, 1).map(({ name, operation, put }) => {
+function wrongReads(history: History, parts: readonly SessionHistory[]): SessionAnomaly[] {
+  const reads = parts.flatMap((part) => part.wrongReads);
+  reads.sort((a, b) => a.operation.invoked - b.operation.invoked);
+  return reads.slice(0, 1).map(({ name, operation, put }) => {
     const operations = put === undefined ? [operation] : [operation, put];
     const lines = operations.map((known) => `  ${describe(history, known)}`);
     return {

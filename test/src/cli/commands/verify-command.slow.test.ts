@@ -127,6 +127,16 @@ describe('synod verify', () => {
     expect(await workplace.run([...model, '--siblings'])).to.deep.include({ status: 0, stdout: 'ok\n' });
   });
 
+  it('allows a session to miss an earlier put to another key only with --per-key', async () => {
+    const step = (process: number, f: string, key: string, value: number | null) =>
+      ['invoke', 'ok'].map((type) => JSON.stringify({ process, type, f, key, value }));
+    const puts = [step(0, 'put', 'x', 1), step(0, 'put', 'y', 2)];
+    const history = [...puts, step(1, 'get', 'y', 2), step(1, 'get', 'x', null)];
+    const model = ['verify', '--model', 'sessions', workplace.file('keys.jsonl', history.flat().join('\n'))];
+    expect((await workplace.run(model)).stdout).to.match(/^violated\n/);
+    expect(await workplace.run([...model, '--per-key'])).to.deep.include({ status: 0, stdout: 'ok\n' });
+  });
+
   it('checks the real-time order of transactions only with --strict', async () => {
     const model = ['verify', '--model', 'transactions'];
     expect((await workplace.run([...model, SNAPSHOT])).status).to.equal(0);
@@ -192,6 +202,11 @@ describe('synod verify', () => {
       '--siblings with the kv model',
       ['--model', 'kv', '--siblings', STALE],
       /--siblings requires --model sessions/,
+    ],
+    [
+      '--per-key with the kv model',
+      ['--model', 'kv', '--per-key', STALE],
+      /--per-key requires --model sessions/,
     ],
     [
       '--strict with the kv model',

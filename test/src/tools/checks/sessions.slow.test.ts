@@ -207,6 +207,118 @@ describe('checkSessions', () => {
     expect(broken).to.be.above(50);
   });
 
+  describe('with the perKey option', () => {
+    type Step = readonly [session: string, f: 'put' | 'get', key: string, value: number | null];
+    const recorded = (steps: readonly Step[]) => {
+      const recorder = new HistoryRecorder();
+      for (const [process, f, key, value] of steps)
+        recorder.invoke({ process, f, key, value: f === 'put' ? value : null })('ok', { value });
+      return recorder.history;
+    };
+    const PER_KEY = { perKey: true };
+    const ACROSS_KEYS: readonly Step[] = [
+      ['a', 'put', 'x', 1],
+      ['a', 'put', 'y', 2],
+      ['b', 'get', 'y', 2],
+      ['b', 'get', 'x', null],
+    ];
+    const RETURNING: readonly Step[] = [
+      ['a', 'put', 'z', 1],
+      ['b', 'put', 'z', 2],
+      ['c', 'get', 'z', 1],
+      ['c', 'get', 'z', 2],
+      ['c', 'get', 'z', 1],
+    ];
+
+    for (const siblings of [false, true])
+      it(`agrees with separate checks of each key's history, ${siblings ? 'with' : 'without'} siblings`, () => {
+        const verdicts = new Set<string>();
+        fc.assert(
+          fc.property(plans, plans, (first, second) => {
+            const given = [...first, ...second];
+            const history = historyOf(given);
+            const separate = ['x', 'y'].flatMap((key) => {
+              const ofKey = historyOf(given.filter((plan) => plan.key === key));
+              return checkSessions(ofKey, undefined, { siblings }).violations.map(
+                (found) => found.guarantees,
+              );
+            });
+            const minimal = separate.filter(
+              (set) =>
+                !separate.some(
+                  (other) => other.length < set.length && other.every((one) => set.includes(one)),
+                ),
+            );
+            const { verdict, violations } = checkSessions(history, undefined, { siblings, perKey: true });
+            expect(verdict).to.equal(separate.length === 0 ? 'ok' : 'violated');
+            expect(violations.map(({ name }) => name)).to.have.members([
+              ...new Set(minimal.map((set) => set.join(' or '))),
+            ]);
+            for (const { operations } of violations)
+              expect(history.operations).to.include.members(operations);
+            verdicts.add(verdict);
+          }),
+          {
+            numRuns: 1000,
+            examples: [
+              [
+                [PUT, { ...PUT, key: 'y' }],
+                [
+                  { ...get(1, 1), session: 1, key: 'y' },
+                  { ...get(0, 1), session: 1 },
+                ],
+              ],
+            ],
+          },
+        );
+        expect([...verdicts]).to.have.members(['ok', 'violated']);
+      });
+
+    it('rejects a session that reads a value, another value and the first again, unless siblings is set too', () => {
+      const history = recorded(RETURNING);
+      const { violations } = checkSessions(history, undefined, PER_KEY);
+      expect(violations.map(({ name }) => name)).to.deep.equal(['monotonic reads']);
+      expect(checkSessions(history, undefined, { ...PER_KEY, siblings: true }).verdict).to.equal('ok');
+    });
+
+    it("accepts a session that sees another session's put but not its earlier put to another key", () => {
+      const history = recorded(ACROSS_KEYS);
+      expect(checkSessions(history).verdict).to.equal('violated');
+      expect(checkSessions(history, undefined, PER_KEY).verdict).to.equal('ok');
+    });
+
+    it('reports the processes and lines of the original history', () => {
+      const history = recorded([...ACROSS_KEYS, ['b', 'put', 'y', 3], ['b', 'get', 'y', null]]);
+      const [violation] = checkSessions(history, undefined, PER_KEY).violations;
+      expect(violation?.drawing).to.include('process b ran put "y" 3 (line 9) before get "y" nil (line 11)');
+    });
+
+    it('reports the first read of a value that was never written, whichever key it has', () => {
+      const history = recorded([
+        ['a', 'put', 'x', 1],
+        ['a', 'get', 'y', 7],
+        ['a', 'get', 'x', 8],
+      ]);
+      const { violations } = checkSessions(history, undefined, PER_KEY);
+      expect(violations).to.have.length(1);
+      expect(violations[0]).to.deep.include({ name: 'garbage read', operations: [history.operations[1]] });
+    });
+
+    it('applies the memory limit to each key, and still checks the keys that fit', () => {
+      const puts = (keys: number) =>
+        Array.from({ length: 30_000 }, (_, value): Step => ['a', 'put', `k${value % keys}`, value]);
+      const spread = recorded(puts(1000));
+      expect(checkSessions(spread).verdict).to.equal('unknown');
+      expect(checkSessions(spread, undefined, PER_KEY).verdict).to.equal('ok');
+      expect(checkSessions(recorded([...puts(1), ...ACROSS_KEYS]), undefined, PER_KEY).verdict).to.equal(
+        'unknown',
+      );
+      expect(checkSessions(recorded([...puts(1), ...RETURNING]), undefined, PER_KEY).verdict).to.equal(
+        'violated',
+      );
+    });
+  });
+
   describe('with the siblings option', () => {
     const recorded = (
       ...steps: readonly (readonly [session: string, f: 'put' | 'get', value: number | null])[]
