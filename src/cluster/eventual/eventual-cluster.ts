@@ -36,6 +36,8 @@ export interface EventualNodeStatus {
   readonly up: boolean;
   /** The number of keys that have a visible value. */
   readonly keys: number | undefined;
+  /** The number of tombstones (markers of deleted keys) that the server has not removed yet. */
+  readonly tombstones: number | undefined;
   /** The number of this server's writes that some member has not acknowledged yet. */
   readonly unacknowledged: number | undefined;
   /** The servers that this server exchanges messages with directly. */
@@ -157,6 +159,7 @@ export class EventualCluster extends NodeGroup {
             node: Number(name),
             up: this.topology.isUp(name),
             keys: report?.keys,
+            tombstones: report?.tombstones,
             unacknowledged: report?.logEntries,
             neighbours: report?.neighbours,
             reachable: report?.reachable,

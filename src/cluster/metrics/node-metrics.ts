@@ -96,7 +96,7 @@ export class NodeMetrics implements Disposable {
       Promise.race([this.#node.traffic(), pause(realClock, TRAFFIC_MS_MAX, false).then(() => undefined)]),
       this.#node.dataDir === undefined ? undefined : folderSize(this.#node.dataDir),
     ]);
-    const { problem, leads, term, applied, durable, voters, learners } = state;
+    const { problem, leads, term, applied, durable, voters, learners, tombstones } = state;
     const values = {
       serving: Number(problem === undefined),
       leader: leads === undefined ? undefined : Number(leads),
@@ -106,6 +106,7 @@ export class NodeMetrics implements Disposable {
       behind: this.#behind && problem === undefined ? (leads ? 0 : this.#behind.latest) : undefined,
       peers: traffic?.peers,
       dataBytes,
+      tombstones,
     };
     for (const [name, value] of Object.entries(values)) set(this.#gauges[name as keyof typeof values], value);
     this.#members.reset();
@@ -145,6 +146,7 @@ function gaugesOf(gauge: (name: string, help: string) => Gauge) {
     ),
     peers: gauge('peers_connected', 'Number of other nodes that the node is connected to'),
     dataBytes: gauge('data_bytes', 'Total size of the files in the data folder'),
+    tombstones: gauge('tombstones', 'Number of markers of deleted keys that the server has not removed yet'),
   };
 }
 

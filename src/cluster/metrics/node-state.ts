@@ -21,6 +21,7 @@ export interface NodeState {
   readonly durable?: number;
   readonly voters?: number;
   readonly learners?: number;
+  readonly tombstones?: number;
 }
 
 const UNRESPONSIVE: NodeState = { problem: 'the node is down or does not respond' };
@@ -86,7 +87,8 @@ async function stateInTransactions(cluster: TransactionCluster, node: number): P
 }
 
 async function stateOfServer(cluster: EventualCluster, node: number): Promise<NodeState> {
-  return (await cluster.report(node)) === undefined ? UNRESPONSIVE : { problem: undefined };
+  const own = await cluster.report(node);
+  return own === undefined ? UNRESPONSIVE : { problem: undefined, tombstones: own.tombstones };
 }
 
 /** Only the protocol knows which other nodes it needs. */

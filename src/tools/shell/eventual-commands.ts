@@ -90,7 +90,8 @@ export const eventualCommands: Commands<ShellScope, Session> = {
   }),
   status: plain({
     arguments: [],
-    details: '"unacknowledged" counts the writes that some other server has not confirmed.',
+    details:
+      '"unacknowledged" counts the writes that some other server has not confirmed. "tombstones" counts the markers of deleted keys that the server has not removed yet.',
     async act({ cluster, client, print, isInteractive }) {
       printStatus({ ...(await statusOf(cluster)), own: client.node }, print, isInteractive);
     },

@@ -21,6 +21,8 @@ export interface StatusRow {
   /** The columns that only a person gets, because programs rely on the others. */
   readonly details: Readonly<Record<string, Cell>>;
   readonly columns: Readonly<Record<string, Cell>>;
+  /** The columns after `address`. A new column belongs here, because programs rely on the positions of the others. */
+  readonly lastColumns?: Readonly<Record<string, Cell>>;
 }
 
 export interface Status {
@@ -57,11 +59,12 @@ export function printStatus(
   print: (line: string) => void,
   isInteractive: boolean,
 ): void {
-  const shown = rows.map(({ node, state, details, columns }) => ({
+  const shown = rows.map(({ node, state, details, columns, lastColumns }) => ({
     [noun]: node,
     state: node === own ? `${state}, you` : state,
     ...(isInteractive && details),
     ...columns,
+    ...lastColumns,
   }));
   const table = new Table({ head: Object.keys(shown[0] ?? {}), style: { head: [], border: [] } });
   for (const row of shown) table.push(Object.values(row).map((cell) => cell ?? ''));
@@ -137,11 +140,12 @@ async function transactionStatus(cluster: TransactionCluster): Promise<Status> {
 async function eventualStatus(cluster: EventualCluster): Promise<Status> {
   const { nodes, cut } = await cluster.status();
   const rows = nodes.map(
-    ({ node, up, keys, unacknowledged, neighbours, reachable }): StatusRow => ({
+    ({ node, up, keys, unacknowledged, neighbours, reachable, tombstones }): StatusRow => ({
       node,
       state: up ? 'up' : 'down',
       details: { roles: up ? 'replica' : undefined },
       columns: { keys, unacknowledged, neighbours: neighbours?.join(' '), reaches: reachable?.join(' ') },
+      lastColumns: { tombstones },
     }),
   );
   return { noun: 'server', rows, cut };

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { kv, openKeyValueStore } from 'synod';
 import { creatorOn } from '../../../src/cluster/create-on-hosts.ts';
+import { printStatus, statusOf } from '../../../src/tools/shell/status.ts';
 import { WAIT_MS_MAX } from '../../timeouts.ts';
 import { mortal } from './programs/mortal.ts';
 
@@ -42,6 +43,15 @@ describe('a cluster with a process for each node', () => {
         .and.lessThan(MESSAGES_PER_SECOND_MAX);
     });
   }
+
+  it('prints the tombstones of a server after its address in a pipe', async () => {
+    await using cluster = await creatorOn({ hosts: true })({ protocol: 'eventual', nodes: [0], dataDir });
+    const lines: string[] = [];
+    printStatus(await statusOf(cluster), (line) => lines.push(line), false);
+    expect(lines[1]?.match(/\w+/g)?.join(' ')).to.equal(
+      'server state keys unacknowledged neighbours reaches address tombstones',
+    );
+  });
 
   it('restarts a node that has failed', async () => {
     const restarted: number[] = [];

@@ -28,12 +28,12 @@ export function statusSource(cluster: AnyCluster): PolledSource {
     async actors({ address: wanted } = {}) {
       const running = (await statusOf(cluster)).rows.filter(({ state }) => state !== 'down');
       return Object.fromEntries(
-        running.map(({ node, state, details, columns }) => {
+        running.map(({ node, state, details, columns, lastColumns }) => {
           const address = addressOf(String(node), ROLE);
           return [
             node,
             (wanted ?? address) === address
-              ? [{ address, value: state, context: { ...details, ...columns } }]
+              ? [{ address, value: state, context: { ...details, ...columns, ...lastColumns } }]
               : [],
           ];
         }),

@@ -1,4 +1,6 @@
 import { expect } from 'chai';
+import { stateOf } from '../../../../src/cluster/metrics/node-state.ts';
+import { printStatus, statusOf } from '../../../../src/tools/shell/status.ts';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/index.ts';
 import type { SimulatedEventualClusterOptions } from '../../../../src/tools/simulation/simulated-cluster.ts';
 import { driverOf } from '../../../drive.ts';
@@ -53,6 +55,31 @@ describe('EventualCluster', () => {
     expect(
       nodes.map(({ up, keys, unacknowledged, isQuiet }) => [up, keys, unacknowledged, isQuiet]),
     ).to.deep.equal(Array(3).fill([true, 1, 0, true]));
+  });
+
+  it('counts the remaining tombstones in the status, in its table and for the metrics', async () => {
+    const { cluster, world, drive, client } = await simulated();
+    const tombstones = async () => (await drive(cluster.status())).nodes.map((node) => node.tombstones);
+    const anna = await client(0);
+    await drive(Promise.all([anna.put('a', 1), anna.put('b', 2)]));
+    await drive(cluster.stabilize());
+    await drive(cluster.crash(2));
+    await drive(cluster.disconnect(0, 1));
+    await drive(Promise.all([anna.delete('a'), anna.delete('b')]));
+    expect(await tombstones()).to.deep.equal([2, 0, undefined]);
+    expect(await drive(stateOf(cluster, 0))).to.include({ tombstones: 2 });
+    const lines: string[] = [];
+    printStatus(await drive(statusOf(cluster)), (line) => lines.push(line), false);
+    const lastCells = lines
+      .filter((line) => line.startsWith('│'))
+      .map((line) => line.split('│').at(-2)?.trim());
+    expect(lastCells).to.deep.equal(['tombstones', '2', '0', '']);
+
+    await drive(cluster.join(2));
+    await drive(cluster.connect(0, 1));
+    await drive(cluster.stabilize());
+    await world.run(world.clock.now() + 10_000);
+    expect(await tombstones()).to.deep.equal([0, 0, 0]);
   });
 
   it('rejects an invalid server id, and a client for an unknown server', async () => {

@@ -169,7 +169,7 @@ function promtool(...args: readonly string[]): void {
 
 describe('the alert rules', () => {
   it('refer only to metrics that a node or an actor system reports, and so does the operations guide', async () => {
-    const state = { leads: true, term: 1, applied: 1, durable: 1, voters: 1, learners: 0 };
+    const state = { leads: true, term: 1, applied: 1, durable: 1, voters: 1, learners: 0, tombstones: 0 };
     using metrics = new NodeMetrics(await loadPrometheus(), {
       state: async () => ({ problem: undefined, ...state }),
       behind: async () => 0,

@@ -50,6 +50,7 @@ describe('the /health and /metrics endpoints', () => {
     expect(value('synod_flush_seconds_count')).to.be.at.least(3);
     expect(value('synod_flush_seconds_bucket{le="\\+Inf"}')).to.equal(value('synod_flush_seconds_count'));
     expect(value('synod_data_bytes')).to.be.greaterThan(0);
+    expect(text).not.to.match(/^synod_tombstones/m);
     expect(value('process_resident_memory_bytes')).to.be.greaterThan(0);
 
     await other[Symbol.asyncDispose]();
@@ -58,5 +59,19 @@ describe('the /health and /metrics endpoints', () => {
       .that.matches(/no leader/);
     await member[Symbol.asyncDispose]();
     expect(await health().catch(() => 'closed')).to.equal('closed');
+  });
+
+  it('report the number of tombstones on a server of the eventually consistent store', async () => {
+    const members = { 0: await freeAddress() };
+    const listenMetrics = await freeAddress();
+    await using _server = await joinCluster({
+      protocol: 'eventual',
+      members,
+      node: 0,
+      dataDir: folder,
+      listenMetrics,
+    });
+    const text = await (await fetch(`http://${listenMetrics}/metrics`)).text();
+    expect(text).to.match(/^synod_tombstones 0$/m);
   });
 });
