@@ -357,7 +357,7 @@ export class NodeNetwork {
   #acceptPeer(name: string, folder: string, standing: Standing): Objection | undefined {
     const reason = this.member.objectionTo(name, folder, standing);
     if (reason !== undefined) return { reason };
-    if (this.#peers.get(name)?.hasConnection && this.member.rivalOf(name, standing) !== undefined)
+    if (this.#peers.get(name)?.hasConnection && this.member.isTwin(name, standing))
       return {
         reason: `node ${this.#options.name} is connected to another process that runs node ${name}. Stop one of the two`,
       };
@@ -384,7 +384,7 @@ export class NodeNetwork {
     if (!this.member.trusts(standing)) return;
     // A new node's settings may list only some of the other nodes. It also loses the addresses that it has noted before
     // its admission, so a known peer may lack one.
-    const known = this.#addresses;
+    const known = this.member.addresses;
     for (const [other, address] of Object.entries(standing.addresses))
       if (known[other] === undefined) this.member.noteAddress(other, address);
   }
@@ -397,23 +397,11 @@ export class NodeNetwork {
     const connectedRun = this.#peers.get(receiver)?.connectedRun;
     return {
       ...this.member.standingFor(receiver),
-      addresses: this.#addresses,
       status: this.#status,
       hasQuorum: this.#hasQuorum,
       ...(this.#program?.isRepairing?.() && { isRepairing: true }),
       ...(connectedRun !== undefined && { connectedRun }),
     };
-  }
-
-  /**
-   * An address that a peer has announced overrides the configured one. Removed nodes are omitted even if they
-   * are still configured.
-   */
-  get #addresses(): Addresses {
-    const { name, addresses } = this.#options;
-    const { addresses: announced, removed } = this.member.view;
-    const all = Object.entries({ ...addresses, ...announced, [name]: addresses[name]! });
-    return Object.fromEntries(all.filter(([node]) => !removed.includes(node)));
   }
 
   #hello(to: string): Hello {
@@ -464,7 +452,7 @@ export class NodeNetwork {
       this.#clients.set(from, connection);
       return;
     }
-    const hasMoved = this.#addresses[from] !== address;
+    const hasMoved = this.member.addresses[from] !== address;
     this.member.noteAddress(from, address!);
     const peer = this.#connect(from);
     peer.noteIncoming(connection, standing);

@@ -4,6 +4,7 @@ import {
   CorruptRecordError,
   DiskFullError,
   FROM_A_COPY,
+  REPAIR,
   RecordTooLargeError,
   RoleFailedError,
   RoleUnsupportedError,
@@ -72,13 +73,20 @@ export class WrongNodeFolderError extends SynodError {
   }
 }
 
+/** The sentences with which the errors about damaged or outdated files end. */
+export const REMEDIES = {
+  journal: REPAIR,
+  oldCopy: `Restore it ${FROM_A_COPY}`,
+  folder: 'The folder was not modified; restore it from a copy',
+} as const;
+
 /** A node's files are intact, but older than its latest state. */
 export class OldCopyError extends SynodError {
   constructor(folder: string) {
     super(
       'SYNOD_OLD_COPY',
       `${folder} or cluster.json is an older copy: the promises and writes that the node has made since are ` +
-        `missing. Restore it ${FROM_A_COPY}`,
+        `missing. ${REMEDIES.oldCopy}`,
     );
   }
 }
@@ -134,7 +142,7 @@ export class CorruptFolderError extends SynodError {
   constructor(folder: string, what: string, options?: ErrorOptions) {
     super(
       'SYNOD_CORRUPT_FOLDER',
-      `the data folder ${folder} cannot be trusted: ${what}. The folder was not modified; restore it from a copy`,
+      `the data folder ${folder} cannot be trusted: ${what}. ${REMEDIES.folder}`,
       options,
     );
   }

@@ -93,7 +93,8 @@ export class NoSuchNodeError extends SynodError {
   }
 }
 
-const REPAIR =
+/** The remedy for a damaged journal or store. */
+export const REPAIR =
   `Restore the folder ${FROM_A_COPY}. Alternatively, if the protocol can recover a node that has lost its data, start the ` +
   'node while a majority of nodes have intact data: the damaged files are then set aside';
 

@@ -185,7 +185,7 @@ export async function startMember<Group extends AnyCluster>(
 }
 
 export function policyOf(protocol: string): MemberPolicy {
-  if (protocol === 'eventual') return OPEN_POLICY;
+  if (protocol === 'eventual') return { ...OPEN_POLICY, acceptsLostData: true };
   if (!Object.hasOwn(PROTOCOLS, protocol)) return { membership: 'fixed', needsAll: true, canRejoin: false };
   const { changesMembers } = PROTOCOLS[protocol as ProtocolName];
   return { membership: changesMembers ? 'changing' : 'fixed', needsAll: false, canRejoin: true };

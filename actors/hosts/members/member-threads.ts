@@ -1,4 +1,6 @@
-import { RejoinRequest } from '../../network/identity/errors.ts';
+import { RESTORE_OR_EMPTY, RejoinRequest } from '../../network/identity/errors.ts';
+import type { MemberPolicy } from '../../network/identity/member-list.ts';
+import { REMEDIES } from '../../platform/thread-errors.ts';
 import type { Repair } from '../../storage/disk/node-storage.ts';
 import { isSynodError } from '../../support/errors.ts';
 import type { ThreadHostOptions } from '../threads/thread-host-options.ts';
@@ -17,6 +19,15 @@ export function memberThreadOptions(name: string, options: MemberThreadOptions):
     damaged: 'refuse',
     ...options,
   };
+}
+
+/** Replaces the remedy in an error about a node's files, if the node may lose its data. The storage code cannot know that. */
+export function adaptRemedy(error: unknown, policy: MemberPolicy | undefined): void {
+  if (!policy?.acceptsLostData || !isSynodError(error)) return;
+  const remedy = Object.values(REMEDIES).find((one) => error.message.endsWith(one));
+  if (remedy === undefined) return;
+  error.message = error.message.replace(remedy, RESTORE_OR_EMPTY);
+  if (error.stack !== undefined) error.stack = error.stack.replace(remedy, RESTORE_OR_EMPTY);
 }
 
 /** Bounds the restarts, because `SYNOD_OLD_COPY` is also the final error of a node that its peers cannot repair. */

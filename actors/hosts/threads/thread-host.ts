@@ -28,7 +28,7 @@ import { folderNameOf } from '../../storage/folder/cluster-file.ts';
 import { BadOptionError, ClosedError, NodeDiedError, NoSuchNodeError } from '../../support/errors.ts';
 import { isolatedCallback } from '../../support/isolated-callback.ts';
 import { checkOptions } from '../../support/options.ts';
-import { startRepairing } from '../members/member-threads.ts';
+import { adaptRemedy, startRepairing } from '../members/member-threads.ts';
 import { HostTrace, linkEventsOf } from './host-trace.ts';
 import { Inbound } from './links/inbound.ts';
 import { createLink } from './links/link.ts';
@@ -167,12 +167,13 @@ export class ThreadHost implements Host {
   }
 
   async open(): Promise<void> {
-    await this.#open();
+    await this.#open().catch((error) => this.#rethrow(error));
   }
 
   start(nodes: readonly string[]): Promise<void> {
     return this.#serialized(() => {
-      if (this.#options.network?.policy.canRejoin !== true) return this.#start(nodes);
+      if (this.#options.network?.policy.canRejoin !== true)
+        return this.#start(nodes).catch((error) => this.#rethrow(error));
       return startRepairing((repair) => this.#start(nodes, repair));
     });
   }
@@ -461,6 +462,11 @@ export class ThreadHost implements Host {
     }
   }
 
+  #rethrow(error: unknown): never {
+    adaptRemedy(error, this.#options.network?.policy);
+    throw error;
+  }
+
   /** Opens the nodes' storage once. After a failure, the next call retries. */
   #open(): Promise<NodeStorage> {
     this.#assertOpen();
@@ -569,6 +575,7 @@ export class ThreadHost implements Host {
       this.#trace?.add(crash);
       this.#listener?.(endOf(node));
     }
+    adaptRemedy(error, this.#options.network?.policy);
     if (wasRunning && !wasKilled) this.#handlers.ended(incarnation.name, error);
   }
 

@@ -4,6 +4,7 @@ import { contradictionOf, type MemberList } from './member-list.ts';
 import type { ClusterView, MemberRecord } from './member-record.ts';
 import { differenceOf, isSameCluster, type Roster, sortedNames } from './roster.ts';
 import { lifeOf, mergeLives, reaches } from './runs.ts';
+import { belongTogether } from './same-cluster.ts';
 import { isEstablished, type NodeStatus, type Standing } from './standing.ts';
 import { isQuorum, votersOf } from './voters.ts';
 
@@ -97,6 +98,10 @@ export function admit(candidate: Candidate, peers: readonly PeerReport[]): Verdi
       `node ${witness.name} is connected to another process that runs node ${name}. Stop one of the two`,
     );
   if (rejection !== undefined) return { kind: 'start', doubtsList: true };
+  if (policy.acceptsLostData && candidate.damage === undefined) {
+    if (state === 'established') return { kind: 'start' };
+    if (cluster.length > 0) return { kind: 'start', cluster: cluster[0]!.standing };
+  }
   if (state === 'established') return resume(candidate, cluster, peers);
   if (cluster.length > 0) return enter(candidate, cluster, peers);
   return bootstrap(candidate, peers);
@@ -148,12 +153,12 @@ function rejectList(
 
 /** Returns the peers that belong to the node's cluster. */
 function clusterOf(
-  { name, state, record }: Candidate,
+  { name, state, record, policy }: Candidate,
   established: readonly RespondingPeer[],
 ): RespondingPeer[] {
   // A node without data belongs to whichever cluster it finds.
   const own = state === 'empty' ? (established.find(hasQuorum) ?? established[0])?.standing : record;
-  const peers = established.filter(({ standing }) => isSameCluster(own!.roster, standing.roster));
+  const peers = established.filter(({ standing }) => belongTogether(policy, own!, standing));
   if (state !== 'unused' || peers.some(hasQuorum)) return peers;
   // A restore creates a new cluster. Peers that already know this node are left over from an earlier restore
   // of the same backup.

@@ -1,5 +1,9 @@
 import { SynodError } from '../../support/errors.ts';
 
+/** The remedy for the damaged files of a node whose policy accepts lost data. */
+export const RESTORE_OR_EMPTY =
+  'Restore the whole data folder from a copy, or empty it to get all data that the other servers have';
+
 /** The list of members that a node was started with contradicts the members of its cluster. Nothing was changed. */
 export class MembersDifferError extends SynodError {
   constructor(problem: string, remedy: string) {

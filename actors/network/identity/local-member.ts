@@ -4,19 +4,19 @@ import type { Random } from '../../core/world.ts';
 import type { Memory } from '../../storage/memory.ts';
 import { SynodError } from '../../support/errors.ts';
 import { admit, type Candidate, judgeList, type PeerReport, type Verdict } from './admission.ts';
-import { MembersDifferError, NodeRemovedError, OutdatedNodeError } from './errors.ts';
+import { MembersDifferError, NodeRemovedError, OutdatedNodeError, RESTORE_OR_EMPTY } from './errors.ts';
 import type { MarkedJournal } from './marked-journal.ts';
 import type { MemberPolicy } from './member-list.ts';
-import { type ClusterView, initialRecord, type MemberRecord, type MemberStore } from './member-record.ts';
 import {
-  clusterIdOf,
-  differenceOf,
-  isSameCluster,
-  mergeRosters,
-  sortedNames,
-  upgradedClusterId,
-} from './roster.ts';
+  type Addresses,
+  type ClusterView,
+  initialRecord,
+  type MemberRecord,
+  type MemberStore,
+} from './member-record.ts';
+import { clusterIdOf, differenceOf, mergeRosters, sortedNames, upgradedClusterId } from './roster.ts';
 import { lifeOf, lossOf, markOf, nextLife, withLives, withNextRun } from './runs.ts';
+import { belongTogether } from './same-cluster.ts';
 import { isEstablished, type Standing } from './standing.ts';
 import { isQuorum } from './voters.ts';
 
@@ -28,6 +28,8 @@ export interface LocalMemberOptions {
   readonly policy: MemberPolicy;
   /** The member list that the node was started with, including the node itself. */
   readonly listed: readonly string[];
+  /** The addresses in that list. */
+  readonly addresses: Addresses;
   readonly joins: boolean;
   /** The id of the node's data folder, which becomes the id of a new node. */
   readonly folder: string;
@@ -74,6 +76,17 @@ export class LocalMember {
     return this.#record.roster.nodes[this.#options.name] ?? this.#options.folder;
   }
 
+  /**
+   * An address that a peer has announced overrides the configured one. Removed nodes are omitted even if they
+   * are still configured.
+   */
+  get addresses(): Addresses {
+    const { name, addresses } = this.#options;
+    const { addresses: announced, removed } = this.#record;
+    const all = Object.entries({ ...addresses, ...announced, [name]: addresses[name]! });
+    return Object.fromEntries(all.filter(([node]) => !removed.includes(node)));
+  }
+
   get writes(): number {
     return this.#options.journal?.writes ?? 0;
   }
@@ -84,6 +97,7 @@ export class LocalMember {
     const remembered = this.#options.journal?.markOf(peer);
     return {
       ...shared,
+      addresses: this.addresses,
       ...(this.#state !== 'established' && { proposedId: this.id }),
       hasData: this.#state !== 'empty',
       writes: this.writes,
@@ -93,7 +107,11 @@ export class LocalMember {
 
   /** Returns whether the addresses and members that a peer reports apply to this node. */
   trusts(standing: Standing): boolean {
-    return this.#state === 'empty' ? standing.hasData : isSameCluster(this.#record.roster, standing.roster);
+    return this.#state === 'empty' ? standing.hasData : this.#belongsWith(standing);
+  }
+
+  #belongsWith(standing: Standing): boolean {
+    return belongTogether(this.#options.policy, { ...this.#record, addresses: this.addresses }, standing);
   }
 
   /** Returns whether this node and these peers are a majority of the voters. */
@@ -113,7 +131,7 @@ export class LocalMember {
   #candidate(waitedMs: number, quietMs: number): Candidate {
     const { name, listed, joins, policy, damage, store } = this.#options;
     const own = {
-      record: this.#record,
+      record: { ...this.#record, addresses: this.addresses },
       state: this.#state,
       isLost: this.#isLost,
       isVolatile: store.isVolatile,
@@ -185,11 +203,13 @@ export class LocalMember {
    * Checks what a peer of the same cluster knows about this node.
    * @throws NodeRemovedError, OutdatedNodeError if the node has been admitted and must stop.
    */
-  noteStanding(peer: string, { roster, removed, remembered, endedLives }: Standing): void {
-    const { name, journal } = this.#options;
-    if (this.#state !== 'established' || !isSameCluster(this.#record.roster, roster)) return;
+  noteStanding(peer: string, standing: Standing): void {
+    const { name, journal, policy } = this.#options;
+    const { roster, removed, remembered, endedLives } = standing;
+    if (this.#state !== 'established' || !this.#belongsWith(standing)) return;
     this.noteMembers({ ...this.#record, removed });
     if (removed.includes(name) && this.#isAdmitted) throw new NodeRemovedError(name);
+    if (policy.acceptsLostData) return;
     if (journal === undefined || (this.#isLost && !this.#isAdmitted)) return;
     const evidence = { id: roster.nodes[name], mark: remembered, endedLives: endedLives?.[name] };
     const loss = lossOf(this.id, this.#record, this.writes, evidence);
@@ -203,9 +223,10 @@ export class LocalMember {
   /** Returns why a serving peer must not exchange messages with this node. */
   objectionTo(peer: string, id: string, standing: Standing): string | undefined {
     const { roster, removed, endedLives } = this.#record;
-    if (!isSameCluster(roster, standing.roster))
+    if (!this.#belongsWith(standing))
       return `node ${peer} does not belong to the cluster of node ${this.#options.name}: ${differenceOf(roster, standing.roster)}`;
     if (removed.includes(peer)) return new NodeRemovedError(peer).message;
+    if (this.#options.policy.acceptsLostData) return undefined;
     const mark = this.#options.journal?.markOf(peer);
     const evidence = { id: roster.nodes[peer], mark, endedLives: endedLives?.[peer] };
     // Ignore the write count, because another connection may have delivered a newer one than this handshake.
@@ -214,6 +235,15 @@ export class LocalMember {
     const folder =
       (evidence.id ?? id) === id ? 'an older copy of its data folder' : 'another data folder than before';
     return `node ${peer} runs on ${folder}. ${RAN_OUTDATED}`;
+  }
+
+  /** Returns whether a handshake comes from another process than the one that this node is connected to as `peer`. */
+  isTwin(peer: string, standing: Standing): boolean {
+    const { journal, policy } = this.#options;
+    if (!policy.acceptsLostData) return this.rivalOf(peer, standing) !== undefined;
+    // No check of the folder tells the two apart, but each run has a random id.
+    const mark = journal?.markOf(peer);
+    return mark !== undefined && mark.id !== standing.runs.at(-1)?.id;
   }
 
   /** Returns the life in which this node has last seen a peer, if the peer now has another life that does not name it. */
@@ -300,14 +330,12 @@ function proposedRecord({
 function upgradedRecord(options: LocalMemberOptions): MemberRecord | undefined {
   const { name, folder, store, journal, memory, joins, policy, listed } = options;
   if (journal !== undefined && journal.writes > 0) {
-    const remedy =
+    const rest =
       policy.canRejoin && listed.length > 2
         ? 'or move the data folder aside so that the other nodes repair the node'
         : 'and keep the other files, because the other nodes cannot repair this one';
-    throw new SynodError(
-      'SYNOD_CORRUPT_FOLDER',
-      `the member.json of node ${name} is missing. Restore the file, ${remedy}`,
-    );
+    const remedy = policy.acceptsLostData ? RESTORE_OR_EMPTY : `Restore the file, ${rest}`;
+    throw new SynodError('SYNOD_CORRUPT_FOLDER', `the member.json of node ${name} is missing. ${remedy}`);
   }
   const peers = Object.entries(store.readEarlierPeers());
   const met = peers.flatMap(([peer, { folder: id }]) => (id === undefined ? [] : [[peer, id] as const]));

@@ -12,6 +12,11 @@ export interface MemberPolicy {
   readonly needsAll: boolean;
   /** Whether the other nodes can repair one that has lost its journal. */
   readonly canRejoin: boolean;
+  /**
+   * Whether a node may run on an empty folder or an older copy, without a repair. Its peers then do not check its past, and
+   * its program receives `starts` to detect the loss itself.
+   */
+  readonly acceptsLostData?: boolean;
 }
 
 export const OPEN_POLICY: MemberPolicy = { membership: 'open', needsAll: false, canRejoin: false };

@@ -70,7 +70,7 @@ export class Processes implements AsyncDisposable {
   launch(node: number, joins = false): ChildProcess {
     const { protocol, transport, prefixOf, optionsOf, onEnded } = this.#options;
     const members = transport === undefined ? this.members : Object.keys(this.members).map(Number);
-    const dataDir = join(this.#folder, String(node));
+    const dataDir = this.path(node);
     const more = { ...(joins && { joins }), ...optionsOf?.(node) };
     const options = { protocol, node, members, dataDir, transport, ...more };
     const program = [...NODE, ...PROGRAM, JSON.stringify(options)];
@@ -92,9 +92,14 @@ export class Processes implements AsyncDisposable {
     this.#running.get(node)?.kill(signal);
   }
 
+  /** Returns a path in the folder that holds each node's data folder under the node's number. */
+  path(...names: readonly (string | number)[]): string {
+    return join(this.#folder, ...names.map(String));
+  }
+
   /** Returns the peers that a node tries to connect to. */
   peersOf(node: number): readonly string[] {
-    const file = join(this.#folder, String(node), String(node), 'member.json');
+    const file = this.path(node, node, 'member.json');
     return Object.keys(JSON.parse(readFileSync(file, 'utf8')).addresses);
   }
 

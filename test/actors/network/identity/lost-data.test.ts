@@ -1,0 +1,184 @@
+import { expect } from 'chai';
+import { type Clock, seededRandom } from '../../../../actors/core/world.ts';
+import { EventLoop } from '../../../../actors/hosts/simulated/event-loop.ts';
+import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.ts';
+import { MarkedJournal } from '../../../../actors/network/identity/marked-journal.ts';
+import type { Addresses, MemberRecord } from '../../../../actors/network/identity/member-record.ts';
+import { NodeNetwork } from '../../../../actors/network/node-network.ts';
+import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
+import { policyOf } from '../../../../src/cluster/start-member.ts';
+import { SimulatedWires } from '../../../chaos/support/operator/simulated-wires.ts';
+
+/** Long enough for every reconnection. */
+const SETTLE_MS = 10_000;
+
+/** Returns a member list. The host `a1` runs node 1. */
+const listOf = (hosts: string): Addresses =>
+  Object.fromEntries(hosts.split(' ').map((host) => [host.slice(1), `${host}:7400`]));
+
+/** The networks of `eventual` servers without programs, in virtual time. */
+class Servers {
+  readonly records = new Map<string, MemberRecord>();
+  readonly reports: string[] = [];
+  readonly #clock = new VirtualClock();
+  readonly #loop = new EventLoop(this.#clock);
+  readonly #random = seededRandom(1);
+  readonly #wires = new SimulatedWires(this.#clock, this.#random);
+  readonly #running = new Map<string, { readonly network: NodeNetwork; kill(): void }>();
+
+  /** Starts these hosts with a member list, and lets the connections settle. */
+  async start(hosts: string, list = hosts, cluster = 'synod'): Promise<void> {
+    for (const host of hosts.split(' ')) await this.#open(host, listOf(list), cluster);
+    let isSettled = false;
+    this.#clock.after(SETTLE_MS, () => {
+      isSettled = true;
+    });
+    await this.#loop.runUntil(() => isSettled, 2 * SETTLE_MS);
+  }
+
+  stop(hosts: string): void {
+    for (const host of hosts.split(' ')) this.#running.get(host)!.kill();
+  }
+
+  wipe(hosts: string): void {
+    this.stop(hosts);
+    for (const host of hosts.split(' ')) this.records.delete(host);
+  }
+
+  connectedOf(hosts: string): number[] {
+    return hosts.split(' ').map((host) => this.#running.get(host)!.network.connected);
+  }
+
+  expectConnected(hosts: string): void {
+    const connected = this.connectedOf(hosts);
+    expect(this.reports).to.deep.equal([]);
+    expect(connected).to.deep.equal(connected.map(() => connected.length - 1));
+  }
+
+  #open(host: string, addresses: Addresses, cluster: string): Promise<void> {
+    let isAlive = true;
+    const inProcess = (run: () => void): void => void (isAlive && run());
+    const clock: Clock = {
+      now: () => this.#clock.now(),
+      soon: (run) => this.#clock.soon(() => inProcess(run)),
+      after: (ms, run) => this.#clock.after(ms, () => inProcess(run)),
+    };
+    const transport = this.#wires.transport(inProcess);
+    const report = ({ message }: Error): void => void this.reports.push(`${host}: ${message}`);
+    const store = {
+      isVolatile: false,
+      read: () => this.records.get(host),
+      readEarlierPeers: () => ({}),
+      write: (record: MemberRecord) => void this.records.set(host, record),
+    };
+    const network: NodeNetwork = new NodeNetwork(
+      {
+        ...{ cluster, protocol: 'eventual', policy: policyOf('eventual'), joins: false, addresses },
+        ...{ name: host.slice(1), listen: `${host}:7400`, transport, store, damage: undefined },
+        folder: `folder ${this.#random.next()}`,
+        journal: new MarkedJournal(new MemoryJournal(), clock, false),
+        memory: this.records.has(host) ? 'kept' : 'new',
+      },
+      { clock, random: this.#random },
+      {
+        admitted: () => clock.after(1, () => network.serve({}, () => {})),
+        failed: report,
+        warn: report,
+        receive: () => {},
+        down: () => {},
+      },
+    );
+    const kill = (): void => {
+      isAlive = false;
+      transport.kill();
+    };
+    this.#running.set(host, { network, kill });
+    return network.open();
+  }
+}
+
+describe('the peers of an eventual server', () => {
+  let servers: Servers;
+  beforeEach(() => {
+    servers = new Servers();
+  });
+
+  for (const all of ['a0 a1', 'a0 a1 a2']) {
+    const peers = all.replace(' a1', '');
+    for (const loss of ['was wiped', 'runs on an older copy'])
+      for (const areUp of [true, false]) {
+        it(`accept it if it ${loss}, and starts while ${peers} ${areUp ? 'run' : 'are down'}`, async () => {
+          await servers.start(all);
+          const copy = servers.records.get('a1')!;
+          servers.stop('a1');
+          await servers.start('a1', all);
+          servers.wipe('a1');
+          if (loss !== 'was wiped') servers.records.set('a1', copy);
+          if (!areUp) servers.stop(peers);
+          await servers.start('a1', all);
+          if (!areUp) await servers.start(peers, all);
+          servers.expectConnected(all);
+        });
+      }
+  }
+
+  for (const [what, wiped, list] of [
+    ['lists only itself', 'a1', 'a1'],
+    ['lists fewer servers', 'a1', 'a1 a2'],
+    ['lists a server that they do not know', 'a1', 'a0 a1 a7'],
+    ['has moved to another host', 'b1', 'a0 b1 a2'],
+    ['has met another wiped server', 'a1 a2', 'a0 a1 a2'],
+    ['has moved with another wiped server', 'b1 b2', 'a0 b1 b2'],
+  ] as const) {
+    it(`accept it if it was wiped, started while they were down, and ${what}`, async () => {
+      await servers.start('a0 a1 a2');
+      servers.stop('a0 a2');
+      servers.wipe(wiped.includes('2') ? 'a1 a2' : 'a1');
+      await servers.start(wiped, list);
+      const intact = wiped.includes('2') ? 'a0' : 'a0 a2';
+      await servers.start(intact, 'a0 a1 a2');
+      servers.expectConnected(`${intact} ${wiped}`);
+    });
+  }
+
+  for (const other of ['b0 b1', 'b1 b2']) {
+    it(`reject it if it runs on a folder of the store ${other}`, async () => {
+      await servers.start('a0 a1');
+      await servers.start(other);
+      servers.stop(`a1 ${other}`);
+      servers.records.set('a1', servers.records.get('b1')!);
+      await servers.start('a1', 'a0 a1');
+      expect(servers.connectedOf('a0 a1')).to.deep.equal([0, 0]);
+      expect(servers.reports.join()).to.contain('does not belong to the cluster');
+    });
+  }
+
+  it('reject a server of another store that lists one of them by mistake', async () => {
+    await servers.start('a0 a1');
+    await servers.start('b0 b1');
+    servers.stop('a0 b0 b1');
+    await servers.start('b0', 'b0 a1');
+    expect(servers.connectedOf('b0 a1')).to.deep.equal([0, 0]);
+    expect(servers.reports.join()).to.contain('does not belong to the cluster');
+  });
+
+  it('reject it if it has another cluster name', async () => {
+    await servers.start('a0', 'a0 a1');
+    await servers.start('a1', 'a0 a1', 'other');
+    expect(servers.connectedOf('a0 a1')).to.deep.equal([0, 0]);
+  });
+
+  for (const isCopy of [true, false])
+    for (const isUp of [true, false]) {
+      const folder = isCopy ? 'a copy' : 'an empty folder';
+      it(`accept only one of two processes, if the second starts on ${folder} while they are ${isUp ? 'up' : 'down'}`, async () => {
+        await servers.start('a0 a1');
+        if (isCopy) servers.records.set('b1', servers.records.get('a1')!);
+        if (!isUp) servers.stop('a0');
+        await servers.start('b1', 'a0 b1');
+        if (!isUp) await servers.start('a0', 'a0 a1');
+        expect(servers.connectedOf('a1 b1')).to.have.members([0, 1]);
+        expect(servers.reports.join()).to.contain('is connected to another process that runs node 1');
+      });
+    }
+});
