@@ -48,7 +48,7 @@ export interface NetworkSettings {
 
 export interface NodeNetworkOptions
   extends Omit<NetworkSettings, 'transport'>,
-    Pick<LocalMemberOptions, 'name' | 'folder' | 'store' | 'journal' | 'memory' | 'damage'> {
+    Pick<LocalMemberOptions, 'name' | 'folder' | 'store' | 'marker' | 'journal' | 'memory' | 'damage'> {
   readonly transport: Transport;
 }
 
@@ -355,12 +355,9 @@ export class NodeNetwork {
 
   /** Accepts a peer, or returns why this node must not exchange messages with it. */
   #acceptPeer(name: string, folder: string, standing: Standing): Objection | undefined {
-    const reason = this.member.objectionTo(name, folder, standing);
+    const isConnected = this.#peers.get(name)?.hasConnection === true;
+    const reason = this.member.objectionTo(name, folder, standing, isConnected);
     if (reason !== undefined) return { reason };
-    if (this.#peers.get(name)?.hasConnection && this.member.isTwin(name, standing))
-      return {
-        reason: `node ${this.#options.name} is connected to another process that runs node ${name}. Stop one of the two`,
-      };
     this.member.accept(name, folder, standing);
     return undefined;
   }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Members } from '../../core/program.ts';
+import type { Members, Starts } from '../../core/program.ts';
 import type { Random } from '../../core/world.ts';
 import type { Memory } from '../../storage/memory.ts';
 import { SynodError } from '../../support/errors.ts';
@@ -18,6 +18,7 @@ import { clusterIdOf, differenceOf, mergeRosters, sortedNames, upgradedClusterId
 import { lifeOf, lossOf, markOf, nextLife, withLives, withNextRun } from './runs.ts';
 import { belongTogether } from './same-cluster.ts';
 import { isEstablished, type Standing } from './standing.ts';
+import type { StartMarker } from './start-marker.ts';
 import { isQuorum } from './voters.ts';
 
 export interface LocalMemberOptions {
@@ -34,6 +35,8 @@ export interface LocalMemberOptions {
   /** The id of the node's data folder, which becomes the id of a new node. */
   readonly folder: string;
   readonly store: MemberStore;
+  /** Set if the policy accepts lost data. */
+  readonly marker?: StartMarker | undefined;
   /** Undefined if `damage` is set. */
   readonly journal: MarkedJournal | undefined;
   readonly memory: Memory;
@@ -46,6 +49,7 @@ export interface Admission {
   readonly memory: Memory;
   /** The initial members, for protocols in which they may differ from the member list. */
   readonly founders: readonly string[] | undefined;
+  readonly starts: Starts | undefined;
 }
 
 /** Holds the identity of the node on this thread and its view of the cluster, and persists both. */
@@ -55,10 +59,12 @@ export class LocalMember {
   #record: MemberRecord;
   #state: Candidate['state'];
   #isAdmitted = false;
+  /** Whether the start marker or a peer has shown that the folder may be a copy. */
+  #isCopy: boolean;
 
   /** @throws CorruptFolderError, or a disk error. */
   constructor(options: LocalMemberOptions) {
-    const { name, store, journal, memory } = options;
+    const { name, store, marker, journal, memory } = options;
     const stored = store.read() ?? upgradedRecord(options);
     const proposed = proposedRecord(options);
     const { founders, members } = proposed;
@@ -66,6 +72,13 @@ export class LocalMember {
     this.#record = stored?.listed === undefined ? { ...(stored ?? proposed), founders, members } : stored;
     this.#state = stored === undefined ? 'empty' : isEstablished(name, stored) ? 'established' : 'unused';
     this.#isLost = journal?.writes === 0 && (memory === 'lost' || stored?.hasRejoined === true);
+    this.#isCopy = marker?.previous === undefined || marker.previous !== stored?.lastStart?.id;
+  }
+
+  /** Whether the program will start as a copy. It also does if its journal lacks the last start. */
+  get #startsAsCopy(): boolean {
+    if (!this.#options.policy.acceptsLostData || this.#isAdmitted) return false;
+    return this.#isCopy || this.writes <= (this.#record.runs.at(-1)?.writesBefore ?? 0);
   }
 
   get view(): ClusterView {
@@ -93,7 +106,13 @@ export class LocalMember {
 
   /** Returns the part of the node's {@link Standing} that does not depend on connections. */
   standingFor(peer: string): Omit<Standing, 'status' | 'hasQuorum'> {
-    const { listed: _listed, hasRejoined: _hasRejoined, outdated: _outdated, ...shared } = this.#record;
+    const {
+      listed: _listed,
+      hasRejoined: _hasRejoined,
+      outdated: _outdated,
+      lastStart: _lastStart,
+      ...shared
+    } = this.#record;
     const remembered = this.#options.journal?.markOf(peer);
     return {
       ...shared,
@@ -143,26 +162,41 @@ export class LocalMember {
 
   /** Stores the node's identity and its new run. */
   begin({ cluster, endedLives, partners }: Extract<Verdict, { kind: 'start' }>): Admission {
-    const { name, folder, listed, policy, memory } = this.#options;
-    const { outdated: _, ...own } = this.#record;
+    const { name, folder, listed, policy, memory, marker } = this.#options;
+    // Replace the marker first. After a crash, the program must not find its last start unchanged in a new life.
+    const starts = marker && {
+      previous: this.#isCopy ? undefined : marker.previous,
+      current: marker.replace(),
+    };
+    const { outdated: _, ...repaired } = this.#record;
+    // No start repairs the ids that a node has reused.
+    const own = policy.acceptsLostData ? this.#record : repaired;
     const record: MemberRecord =
       this.#state === 'empty' && cluster !== undefined ? { ...viewOf(cluster), listed, runs: [] } : own;
     const roster = mergeRosters(mergeRosters(record.roster, cluster?.roster ?? record.roster), {
       nodes: { [name]: folder },
       ...(partners && { partners }),
     });
-    const history = this.nextHistory(record, endedLives);
+    const history = this.nextHistory(record, this.#startsAsCopy ? [] : endedLives);
     this.#isAdmitted = true;
     this.#state = 'established';
     const knownLives = cluster?.knownLives;
-    this.#update({ ...record, roster, ...history, ...(knownLives && { knownLives }) });
+    const lastStart = starts && { id: starts.current, peers: [] };
+    this.#update({
+      ...record,
+      roster,
+      ...history,
+      ...(knownLives && { knownLives }),
+      ...(lastStart && { lastStart }),
+    });
     return {
       memory: endedLives === undefined ? memory : 'lost',
       founders: policy.membership === 'changing' ? record.founders : undefined,
+      starts,
     };
   }
 
-  /** Adds a run to the record's history. If the node rejoins, this is the first run of a new life. */
+  /** Adds a run to the record's history. If `endedLives` is set, this is the first run of a new life. */
   nextHistory(record: MemberRecord, endedLives: readonly number[] | undefined): Partial<MemberRecord> {
     const { name, random } = this.#options;
     const id = random.integer(1, 2 ** 31 - 1);
@@ -170,7 +204,7 @@ export class LocalMember {
     const ended = [...endedLives, lifeOf(record)];
     return {
       life: nextLife(ended, id),
-      runs: withNextRun([], id, 0),
+      runs: withNextRun([], id, this.writes),
       endedLives: withLives(record.endedLives, name, ended),
       hasRejoined: true,
     };
@@ -201,44 +235,81 @@ export class LocalMember {
 
   /**
    * Checks what a peer of the same cluster knows about this node.
-   * @throws NodeRemovedError, OutdatedNodeError if the node has been admitted and must stop.
+   * @throws NodeRemovedError, OutdatedNodeError if the node must stop.
    */
   noteStanding(peer: string, standing: Standing): void {
     const { name, journal, policy } = this.#options;
-    const { roster, removed, remembered, endedLives } = standing;
+    const { removed } = standing;
     if (this.#state !== 'established' || !this.#belongsWith(standing)) return;
     this.noteMembers({ ...this.#record, removed });
     if (removed.includes(name) && this.#isAdmitted) throw new NodeRemovedError(name);
-    if (policy.acceptsLostData) return;
-    if (journal === undefined || (this.#isLost && !this.#isAdmitted)) return;
-    const evidence = { id: roster.nodes[name], mark: remembered, endedLives: endedLives?.[name] };
-    const loss = lossOf(this.id, this.#record, this.writes, evidence);
-    if (loss === undefined) return;
-    const what = (evidence.id ?? this.id) === this.id ? 'is an older copy' : 'was wiped, or is an older copy';
-    const reason = `the data folder of node ${name} ${what}: node ${peer} remembers ${loss}, which the folder lacks`;
+    if (journal === undefined) return;
+    if (policy.acceptsLostData) {
+      this.#checkRollback(peer, standing);
+      return;
+    }
+    if (this.#isLost && !this.#isAdmitted) return;
+    const reason = this.#lossKnownTo(peer, standing);
+    if (reason === undefined) return;
     if (this.#record.outdated === undefined) this.#update({ ...this.#record, outdated: { reason } });
     if (this.#isAdmitted) throw new OutdatedNodeError(reason, RAN_OUTDATED);
   }
 
+  /**
+   * Detects a rollback that has preserved the start marker.
+   * @throws OutdatedNodeError if the node may have run since the rollback. It then runs only while it meets no peer.
+   */
+  #checkRollback(peer: string, standing: Standing): void {
+    const { outdated, lastStart, runs } = this.#record;
+    if (outdated !== undefined) throw new OutdatedNodeError(outdated.reason, RAN_ROLLED_BACK);
+    if (this.#startsAsCopy) return;
+    // The peer's mark belongs to a second process, and the peer rejects this one while that lasts.
+    if (standing.connectedRun !== undefined && standing.connectedRun !== runs.at(-1)?.id) return;
+    const reason = this.#lossKnownTo(peer, standing);
+    if (reason === undefined) return;
+    // The peer would have rejected the last run if that had followed the rollback.
+    if (!this.#isAdmitted && lastStart?.peers.includes(peer)) {
+      this.#isCopy = true;
+      return;
+    }
+    this.#update({ ...this.#record, outdated: { reason } });
+    throw new OutdatedNodeError(reason, RAN_ROLLED_BACK);
+  }
+
+  /** Describes what a peer remembers of this node and the folder lacks, if anything. */
+  #lossKnownTo(peer: string, { roster, remembered, endedLives }: Standing): string | undefined {
+    const { name } = this.#options;
+    const evidence = { id: roster.nodes[name], mark: remembered, endedLives: endedLives?.[name] };
+    const loss = lossOf(this.id, this.#record, this.writes, evidence);
+    if (loss === undefined) return undefined;
+    const what = (evidence.id ?? this.id) === this.id ? 'is an older copy' : 'was wiped, or is an older copy';
+    return `the data folder of node ${name} ${what}: node ${peer} remembers ${loss}, which the folder lacks`;
+  }
+
   /** Returns why a serving peer must not exchange messages with this node. */
-  objectionTo(peer: string, id: string, standing: Standing): string | undefined {
+  objectionTo(peer: string, id: string, standing: Standing, isConnected: boolean): string | undefined {
+    const { name, policy } = this.#options;
     const { roster, removed, endedLives } = this.#record;
     if (!this.#belongsWith(standing))
-      return `node ${peer} does not belong to the cluster of node ${this.#options.name}: ${differenceOf(roster, standing.roster)}`;
+      return `node ${peer} does not belong to the cluster of node ${name}: ${differenceOf(roster, standing.roster)}`;
     if (removed.includes(peer)) return new NodeRemovedError(peer).message;
-    if (this.#options.policy.acceptsLostData) return undefined;
+    const twin =
+      isConnected && this.#isTwin(peer, standing)
+        ? `node ${name} is connected to another process that runs node ${peer}. Stop one of the two`
+        : undefined;
+    if (policy.acceptsLostData && twin !== undefined) return twin;
     const mark = this.#options.journal?.markOf(peer);
     const evidence = { id: roster.nodes[peer], mark, endedLives: endedLives?.[peer] };
     // Ignore the write count, because another connection may have delivered a newer one than this handshake.
     // The peer checks its own count.
-    if (lossOf(id, standing, Number.POSITIVE_INFINITY, evidence) === undefined) return undefined;
+    if (lossOf(id, standing, Number.POSITIVE_INFINITY, evidence) === undefined) return twin;
     const folder =
       (evidence.id ?? id) === id ? 'an older copy of its data folder' : 'another data folder than before';
-    return `node ${peer} runs on ${folder}. ${RAN_OUTDATED}`;
+    return `node ${peer} runs on ${folder}. ${policy.acceptsLostData ? RAN_ROLLED_BACK : RAN_OUTDATED}`;
   }
 
   /** Returns whether a handshake comes from another process than the one that this node is connected to as `peer`. */
-  isTwin(peer: string, standing: Standing): boolean {
+  #isTwin(peer: string, standing: Standing): boolean {
     const { journal, policy } = this.#options;
     if (!policy.acceptsLostData) return this.rivalOf(peer, standing) !== undefined;
     // No check of the folder tells the two apart, but each run has a random id.
@@ -259,12 +330,13 @@ export class LocalMember {
     const roster = mergeRosters(this.#record.roster, {
       nodes: { ...standing.roster.nodes, [peer]: id },
     });
-    const { endedLives, knownLives } = this.#record;
+    const { endedLives, knownLives, lastStart } = this.#record;
     const rival = this.rivalOf(peer, standing);
     const ended = [...(standing.endedLives?.[peer] ?? []), ...(rival === undefined ? [] : [rival])];
     this.#update({
       ...this.#record,
       roster: { ...roster, nodes: { ...roster.nodes, [peer]: id } },
+      ...(lastStart && { lastStart: { ...lastStart, peers: sortedNames([...lastStart.peers, peer]) } }),
       ...(ended.length > 0 && {
         endedLives: withLives(endedLives, peer, ended),
         knownLives: withLives(knownLives, peer, [...ended, lifeOf(standing)]),
@@ -312,6 +384,10 @@ export class LocalMember {
 const RAN_OUTDATED =
   'If it formed a majority with nodes that were behind, previously acknowledged writes may be lost. Check the ' +
   'data, and restore a backup if any are missing';
+
+const RAN_ROLLED_BACK =
+  'It may have reused the ids of earlier writes. Empty its data folder to get all data that the other servers have. Writes ' +
+  'that only this server has are lost then. To read them first, start it while it cannot reach the other servers';
 
 function proposedRecord({
   name,

@@ -14,6 +14,9 @@
  *
  * Two processes that rejoin as one node at the same time do not name each other. A peer talks to only one of these lives at
  * a time, and never returns to one that it has left. To that peer, they are one node that has lost its journal twice.
+ *
+ * If the policy accepts lost data, a node also begins a life whenever its program starts as a copy. Such a program reuses no
+ * ids, so the marks of earlier lives do not count against it.
  */
 
 /** The life that begins with a node's first start. Records and marks omit it. */

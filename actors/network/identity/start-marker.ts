@@ -1,29 +1,41 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Starts } from '../../core/program.ts';
 import { freshId } from '../../platform/real-time.ts';
 import { diskErrorOf } from '../../storage/disk/disk-errors.ts';
 import { writeCheckedJson } from '../../storage/folder/checked-json.ts';
 
 /*
  * A copy has the content of a file, but not its identity in the file system. Each start therefore replaces a marker file
- * with a new one, and derives its id from that identity. A disk snapshot preserves the identity too, and is not detected.
+ * with a new one, and derives its id from that identity. A disk snapshot preserves the identity too, so only the
+ * peers can detect its rollback (runs.ts).
  */
 
 const MARKER = 'start.json';
 
+/** The marker of one node. */
+export interface StartMarker {
+  /** The id of the marker before this start. */
+  readonly previous: string | undefined;
+  /** Replaces the marker, and returns the new id after it is on disk. */
+  replace(): string;
+}
+
 /**
- * Replaces the marker in a node's folder, and returns the ids of the old and the new one.
+ * Reads the marker in a node's folder.
  * @param nodeFolder Undefined if the node keeps its journal in memory.
  * @throws an error from {@link diskErrorOf}.
  */
-export function markStart(nodeFolder: string | undefined): Starts {
-  if (nodeFolder === undefined) return { previous: undefined, current: freshId() };
-  const previous = lastStartIn(nodeFolder);
-  writeCheckedJson(join(nodeFolder, MARKER), { start: freshId() });
-  // If the marker is already gone, no later start can match this one.
-  return { previous, current: lastStartIn(nodeFolder) ?? freshId() };
+export function startMarkerIn(nodeFolder: string | undefined): StartMarker {
+  if (nodeFolder === undefined) return { previous: undefined, replace: freshId };
+  return {
+    previous: lastStartIn(nodeFolder),
+    replace() {
+      writeCheckedJson(join(nodeFolder, MARKER), { start: freshId() });
+      // If the marker is already gone, no later start can match this one.
+      return lastStartIn(nodeFolder) ?? freshId();
+    },
+  };
 }
 
 /**

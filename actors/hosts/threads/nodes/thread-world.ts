@@ -4,7 +4,7 @@ import type { Probe, ProbeReference } from '../../../core/inspection/probe.ts';
 import type { NodeTraffic } from '../../../core/inspection/tally.ts';
 import type { DiskName, StateChange } from '../../../core/inspection/trace.ts';
 import { Node } from '../../../core/node.ts';
-import { loadProgram, type Program, quiesce, type Starts } from '../../../core/program.ts';
+import { loadProgram, type Program, quiesce } from '../../../core/program.ts';
 import { programNameIn } from '../../../core/user-programs.ts';
 import { pause, type Random, seededRandom, type World } from '../../../core/world.ts';
 import type { Admission } from '../../../network/identity/local-member.ts';
@@ -194,12 +194,8 @@ export class ThreadWorld implements World {
   }
 
   /** Resolves when the peers have admitted the node. A permanent rejection fails the node. */
-  async #awaitAdmission({
-    nodeFolder,
-    damage,
-    ...settings
-  }: NodeMembership): Promise<Admission & { readonly starts: Starts | undefined }> {
-    const { MarkedJournal, markStart, memberFileIn, NO_MEMBER_FILE, NodeNetwork, openTransport } =
+  async #awaitAdmission({ nodeFolder, damage, ...settings }: NodeMembership): Promise<Admission> {
+    const { MarkedJournal, memberFileIn, NO_MEMBER_FILE, NodeNetwork, openTransport, startMarkerIn } =
       await importBeside<typeof networkCode>('network-code', import.meta.url);
     const { name, memory } = this.#task;
     const warn = (error: Error): void => this.warn(error);
@@ -211,10 +207,11 @@ export class ThreadWorld implements World {
       memory,
       journal,
       store: nodeFolder === undefined ? NO_MEMBER_FILE : memberFileIn(nodeFolder),
+      marker: settings.policy.acceptsLostData ? startMarkerIn(nodeFolder) : undefined,
       damage: damage && unpackError(damage),
     };
     const transport = openTransport(settings.transport, this, warn);
-    const admission = await new Promise<Admission>((resolve, reject) => {
+    return new Promise((resolve, reject) => {
       const network: NodeNetwork = new NodeNetwork({ ...settings, ...own, transport }, this, {
         admitted: (admission) => {
           this.sendToHost({ type: 'admitted', cluster: network.member.view });
@@ -231,7 +228,6 @@ export class ThreadWorld implements World {
       this.#network = network;
       network.open().catch(reject);
     });
-    return { ...admission, starts: settings.policy.acceptsLostData ? markStart(nodeFolder) : undefined };
   }
 
   /** Only the host writes `cluster.json`. If it cannot, it terminates this thread. */

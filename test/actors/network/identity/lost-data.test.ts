@@ -1,8 +1,9 @@
 import { expect } from 'chai';
+import type { Starts } from '../../../../actors/core/program.ts';
 import { type Clock, seededRandom } from '../../../../actors/core/world.ts';
 import { EventLoop } from '../../../../actors/hosts/simulated/event-loop.ts';
 import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.ts';
-import { MarkedJournal } from '../../../../actors/network/identity/marked-journal.ts';
+import { MARKS, MarkedJournal } from '../../../../actors/network/identity/marked-journal.ts';
 import type { Addresses, MemberRecord } from '../../../../actors/network/identity/member-record.ts';
 import { NodeNetwork } from '../../../../actors/network/node-network.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
@@ -16,10 +17,17 @@ const SETTLE_MS = 10_000;
 const listOf = (hosts: string): Addresses =>
   Object.fromEntries(hosts.split(' ').map((host) => [host.slice(1), `${host}:7400`]));
 
-/** The networks of `eventual` servers without programs, in virtual time. */
+/** The networks of `eventual` servers in virtual time. Their programs only write once at each start. */
 class Servers {
   readonly records = new Map<string, MemberRecord>();
+  readonly markers = new Map<string, string>();
+  /** What each host's program has received at its last start. */
+  readonly starts = new Map<string, Starts>();
   readonly reports: string[] = [];
+  /** The step of a start at which the process dies. */
+  crashesAt: 'marker' | 'record' | 'program' | undefined;
+  readonly #journals = new Map<string, MemoryJournal>();
+  readonly #writers = new Map<string, () => void>();
   readonly #clock = new VirtualClock();
   readonly #loop = new EventLoop(this.#clock);
   readonly #random = seededRandom(1);
@@ -36,13 +44,36 @@ class Servers {
     await this.#loop.runUntil(() => isSettled, 2 * SETTLE_MS);
   }
 
+  restart(hosts: string, list: string): Promise<void> {
+    this.stop(hosts);
+    return this.start(hosts, list);
+  }
+
   stop(hosts: string): void {
     for (const host of hosts.split(' ')) this.#running.get(host)!.kill();
   }
 
   wipe(hosts: string): void {
     this.stop(hosts);
-    for (const host of hosts.split(' ')) this.records.delete(host);
+    for (const host of hosts.split(' '))
+      for (const files of [this.records, this.markers, this.#journals]) files.delete(host);
+  }
+
+  write(host: string): void {
+    this.#writers.get(host)!();
+  }
+
+  /** Takes a snapshot of a host's disk, and returns a function that stops the host and rolls the disk back. */
+  snapshot(host: string): () => void {
+    const record = this.records.get(host)!;
+    const marker = this.markers.get(host)!;
+    const marks = this.#journals.get(host)!.get(MARKS)!;
+    return () => {
+      this.stop(host);
+      this.records.set(host, record);
+      this.markers.set(host, marker);
+      this.#journals.get(host)!.commit([{ key: MARKS, value: marks }], () => {});
+    };
   }
 
   connectedOf(hosts: string): number[] {
@@ -65,23 +96,46 @@ class Servers {
     };
     const transport = this.#wires.transport(inProcess);
     const report = ({ message }: Error): void => void this.reports.push(`${host}: ${message}`);
+    const reach = (step: Servers['crashesAt']): void => {
+      if (step === this.crashesAt) throw new Error('crashed');
+    };
     const store = {
       isVolatile: false,
       read: () => this.records.get(host),
       readEarlierPeers: () => ({}),
-      write: (record: MemberRecord) => void this.records.set(host, record),
+      write: (record: MemberRecord) => {
+        reach('record');
+        this.records.set(host, record);
+      },
     };
+    const marker = {
+      previous: this.markers.get(host),
+      replace: () => {
+        reach('marker');
+        this.markers.set(host, `start ${this.#random.next()}`);
+        return this.markers.get(host)!;
+      },
+    };
+    if (!this.#journals.has(host)) this.#journals.set(host, new MemoryJournal());
+    const journal = new MarkedJournal(this.#journals.get(host)!, clock, this.records.has(host));
+    this.#writers.set(host, () => journal.commit([], () => {}));
     const network: NodeNetwork = new NodeNetwork(
       {
         ...{ cluster, protocol: 'eventual', policy: policyOf('eventual'), joins: false, addresses },
         ...{ name: host.slice(1), listen: `${host}:7400`, transport, store, damage: undefined },
         folder: `folder ${this.#random.next()}`,
-        journal: new MarkedJournal(new MemoryJournal(), clock, false),
+        journal,
+        marker,
         memory: this.records.has(host) ? 'kept' : 'new',
       },
       { clock, random: this.#random },
       {
-        admitted: () => clock.after(1, () => network.serve({}, () => {})),
+        admitted: ({ starts }) => {
+          reach('program');
+          this.starts.set(host, starts!);
+          this.write(host);
+          clock.after(1, () => network.serve({}, () => {}));
+        },
         failed: report,
         warn: report,
         receive: () => {},
@@ -116,6 +170,22 @@ describe('the peers of an eventual server', () => {
           if (loss !== 'was wiped') servers.records.set('a1', copy);
           if (!areUp) servers.stop(peers);
           await servers.start('a1', all);
+          if (!areUp) await servers.start(peers, all);
+          servers.expectConnected(all);
+        });
+
+        it(`accept it after further starts if it ${loss}, and ${peers} ${areUp ? 'run' : 'are down'}`, async () => {
+          await servers.start(all);
+          const rollBack = servers.snapshot('a1');
+          await servers.restart('a1', all);
+          rollBack();
+          if (loss === 'was wiped') servers.wipe('a1');
+          else servers.markers.set('a1', 'the id of a copy');
+          if (!areUp) servers.stop(peers);
+          await servers.start('a1', all);
+          const { current } = servers.starts.get('a1')!;
+          await servers.restart('a1', all);
+          expect(servers.starts.get('a1')!.previous).to.equal(current);
           if (!areUp) await servers.start(peers, all);
           servers.expectConnected(all);
         });
@@ -181,4 +251,84 @@ describe('the peers of an eventual server', () => {
         expect(servers.reports.join()).to.contain('is connected to another process that runs node 1');
       });
     }
+});
+
+describe('an eventual server whose disk was rolled back with its start marker', () => {
+  const ALL = 'a0 a1';
+  const STOPPED = /a1: the data folder of node 1 is an older copy.*Empty its data folder/;
+  let servers: Servers;
+
+  async function rollBackOver(lost: 'writes' | 'runs' | 'lives'): Promise<void> {
+    servers = new Servers();
+    await servers.start(ALL);
+    const rollBack = servers.snapshot('a1');
+    servers.write('a1');
+    await servers.restart('a0', ALL);
+    if (lost === 'lives') servers.markers.delete('a1');
+    if (lost !== 'writes') for (const _ of [1, 2, 3]) await servers.restart('a1', ALL);
+    rollBack();
+  }
+
+  function expectStopped(): void {
+    expect(servers.reports.splice(0).join()).to.match(STOPPED);
+    expect(servers.connectedOf('a0')).to.deep.equal([0]);
+  }
+
+  for (const lost of ['writes', 'runs', 'lives'] as const) {
+    it(`starts as a copy if a running peer remembers later ${lost}`, async () => {
+      await rollBackOver(lost);
+      await servers.start('a1', ALL);
+      expect(servers.starts.get('a1')!.previous).to.equal(undefined);
+      servers.expectConnected(ALL);
+    });
+
+    it(`stops if it later meets a peer that remembers later ${lost}`, async () => {
+      await rollBackOver(lost);
+      servers.stop('a0');
+      await servers.start('a1', ALL);
+      await servers.start('a0', ALL);
+      expectStopped();
+    });
+
+    it(`does not start if it has run alone, and a running peer remembers later ${lost}`, async () => {
+      await rollBackOver(lost);
+      servers.stop('a0');
+      await servers.start('a1', ALL);
+      servers.stop('a1');
+      await servers.start('a0', ALL);
+      await servers.start('a1', ALL);
+      expectStopped();
+    });
+  }
+
+  it('runs only alone after it has stopped, even without its marker, until it is wiped', async () => {
+    await rollBackOver('runs');
+    servers.stop('a0');
+    await servers.start('a1', ALL);
+    await servers.start('a0', ALL);
+    expectStopped();
+    servers.stop('a0');
+    servers.markers.delete('a1');
+    await servers.restart('a1', ALL);
+    expect(servers.reports).to.deep.equal([]);
+    await servers.start('a0', ALL);
+    expectStopped();
+    servers.wipe('a1');
+    await servers.start('a1', ALL);
+    servers.expectConnected(ALL);
+  });
+
+  for (const step of ['marker', 'record', 'program'] as const) {
+    it(`still starts as a copy after a crash before the ${step} has stored the start`, async () => {
+      await rollBackOver('runs');
+      const stored = servers.markers.get('a1');
+      servers.crashesAt = step;
+      await servers.start('a1', ALL);
+      expect(servers.reports.splice(0)).to.deep.equal(['a1: crashed']);
+      servers.crashesAt = undefined;
+      await servers.restart('a1', ALL);
+      expect(servers.starts.get('a1')!.previous).not.to.equal(stored);
+      servers.expectConnected(ALL);
+    });
+  }
 });

@@ -2,9 +2,14 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { markStart } from '../../../../actors/network/identity/start-marker.ts';
+import { startMarkerIn } from '../../../../actors/network/identity/start-marker.ts';
 
-describe('markStart', () => {
+function markStart(nodeFolder: string | undefined) {
+  const marker = startMarkerIn(nodeFolder);
+  return { previous: marker.previous, current: marker.replace() };
+}
+
+describe('the start marker', () => {
   let folder = '';
   const [node, copy] = [() => join(folder, 'node'), () => join(folder, 'copy')];
   const copyFolder = (from: string, to: string) =>

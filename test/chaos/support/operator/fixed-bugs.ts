@@ -54,9 +54,9 @@ export const FIXED_BUGS: readonly FixedBug[] = [
         noteStanding(this: LocalMember, peer, standing) {
           if (!hasDifferingId(this, standing)) noteStanding.call(this, peer, standing);
         },
-        objectionTo(this: LocalMember, peer, id, standing) {
+        objectionTo(this: LocalMember, peer, id, standing, isConnected) {
           if (hasDifferingId(this, standing)) return `node ${peer} does not belong to the cluster`;
-          return objectionTo.call(this, peer, id, standing);
+          return objectionTo.call(this, peer, id, standing, isConnected);
         },
       }),
   },
