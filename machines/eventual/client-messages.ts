@@ -1,13 +1,17 @@
 import type { Session } from './versions/session.ts';
 import type { VectorClock } from './versions/vector-clock.ts';
+import type { Ranges } from './versions/write-set.ts';
 
 // Messages between clients or administrators and the replica of a server, whose address is `ID/replica`.
 //
 // A client keeps a `Session` (session.ts) and merges into it the sessions of `written` and `values`
 // responses. The client keeps its session when it moves to another server.
 
-/** Asks the server for an attachment, which a client needs before it can write there. */
-export type Attach = { readonly type: 'attach'; readonly id: number };
+/**
+ * Asks the server for an attachment, which a client needs before it can write there. The server ends the attachment
+ * `previous`, so that none of its delayed writes supersedes a later write.
+ */
+export type Attach = { readonly type: 'attach'; readonly id: number; readonly previous?: string };
 /** The response to {@link Attach}: a unique name that identifies the client's writes. */
 export type Attached = { readonly type: 'attached'; readonly id: number; readonly attachment: string };
 
@@ -66,11 +70,11 @@ export type WriteRefused = {
 /** Releases the client's attachment. The server does not respond. */
 export type Detach = { readonly type: 'detach'; readonly attachment: string };
 
-/** Reads the values of keys. `past` is the session's `past` clock. */
+/** Reads the values of keys. `past` is that of the session. */
 export type Read = {
   readonly type: 'read';
   readonly id: number;
-  readonly past: VectorClock;
+  readonly past: Ranges;
   readonly keys: readonly string[];
 };
 /**
@@ -93,6 +97,13 @@ export type ReadRefused = {
   readonly code: string;
   readonly message: string;
 };
+
+/**
+ * Asks for a {@link Pong}. Links keep their order, so a request whose response has not arrived before the pong was lost.
+ * Without this check, the copies of large requests and responses would fill a slow link.
+ */
+export type Ping = { readonly type: 'ping'; readonly number: number };
+export type Pong = { readonly type: 'pong'; readonly number: number };
 
 /**
  * Adds members. The request is idempotent, and members are never removed. All running servers must record a
@@ -134,6 +145,7 @@ export type EventualStatus = {
   readonly tombstones: number;
   /** The number of local writes that some member has not acknowledged. */
   readonly logEntries: number;
+  /** The size of the write log, which keeps only the writes that a reachable server lacks. */
   readonly logBytes: number;
   /** The servers that have a working link with this server in both directions. */
   readonly neighbours: readonly number[];
@@ -158,7 +170,7 @@ export type Dumped = {
   readonly hasMore: boolean;
 };
 
-export type ClientMessage = Attach | Write | Detach | Read | Members | StatusRequest | Dump;
+export type ClientMessage = Attach | Write | Detach | Read | Ping | Members | StatusRequest | Dump;
 export type ClientAnswer =
   | Attached
   | Written
@@ -168,6 +180,7 @@ export type ClientAnswer =
   | Values
   | Behind
   | ReadRefused
+  | Pong
   | MembersNoted
   | EventualStatus
   | Dumped;

@@ -11,6 +11,17 @@ export class BadOperationError extends SynodError {
   }
 }
 
+/** A server rejects a write of a session that is ahead of it, because the write could leave another tombstone for good. */
+export class TooManyTombstonesError extends SynodError {
+  constructor(server: number, tombstonesMax: number) {
+    super(
+      'SYNOD_DEPENDENCY',
+      `the write had no effect: server ${server} lacks writes that this session has read or made, and keeps more than ` +
+        `${tombstonesMax} tombstones (tombstonesMax) for missing writes. Try again later. If the writes are lost, create a new client`,
+    );
+  }
+}
+
 /** Reported as a warning when a clock refers to a server that is not a known member. */
 export class UnknownMemberError extends SynodError {
   constructor(server: number, what: string) {

@@ -27,11 +27,6 @@ export type Receipt = FromServer & {
   readonly probe: number;
   /** Writes that the sender has just fetched. Other servers may lack them too, and must request them. */
   readonly fetched?: Ranges;
-  /**
-   * Set if the sender is new or has lost data, and has not finished recovery. A write that such a server
-   * lacks may have been deleted. Older servers never set this field.
-   */
-  readonly isPartial?: true;
 };
 /** Requests a {@link Receipt}. */
 export type Probe = FromServer & { readonly type: 'probe'; readonly number: number };
@@ -45,7 +40,7 @@ export type Digest = FromServer & { readonly type: 'digest'; readonly digest: nu
  * Sent by a new server, or one that has lost data, to learn which writes its own writes must be ordered
  * after.
  */
-export type AskSeen = FromServer & { readonly type: 'askSeen'; readonly number?: number };
+export type AskSeen = FromServer & { readonly type: 'askSeen'; readonly number: number };
 /**
  * The response to {@link AskSeen}: a clock of all writes that the sender has seen. `isIgnorant` means that
  * the sender is still learning this itself.
@@ -53,40 +48,71 @@ export type AskSeen = FromServer & { readonly type: 'askSeen'; readonly number?:
 export type Seen = FromServer & {
   readonly type: 'seen';
   readonly seen: VectorClock;
+  /** The writes that the sender holds, without those beyond a gap. */
+  readonly held: VectorClock;
   readonly isIgnorant: boolean;
   /** The number of the request. */
-  readonly number?: number;
+  readonly number: number;
 };
 
-/** Requests all versions that are not in `held`. `sync` identifies the transfer. */
+/** Requests the first piece of all versions that are not in `applied`. `sync` identifies the transfer. */
 export type SyncRequest = FromServer & {
   readonly type: 'syncRequest';
   readonly sync: number;
-  readonly held: Ranges;
+  readonly applied: Ranges;
+  /** The number of copies of the piece that are known to be lost. */
+  readonly copy: number;
 };
-/** Requests a piece of a transfer. The sender has received all earlier pieces. */
+/** Requests a piece of a transfer. The sender has received all earlier pieces, which had this `nonce`. */
 export type SyncNext = FromServer & {
   readonly type: 'syncNext';
   readonly sync: number;
+  readonly nonce: number;
   readonly piece: number;
+  readonly copy: number;
 };
 /** One piece of a transfer: some of the versions, encoded as a run. */
 export type SyncPiece = FromServer & {
   readonly type: 'syncPiece';
   readonly sync: number;
+  /** Identifies the source's list of versions. */
+  readonly nonce: number;
   readonly piece: number;
   readonly run: Uint8Array;
-  /**
-   * Present in the last piece: the writes that the sender held when the transfer started, and its `seen`
-   * clock.
-   */
-  readonly end?: { readonly held: Ranges; readonly seen: VectorClock; readonly isPartial?: true };
+  /** In a comparison: versions that the source stores, and that the receiver has already applied. */
+  readonly kept: Ranges;
+  /** Present in the last piece. */
+  readonly end?: SyncEnd;
+};
+/** The state of the source when a transfer started. */
+export interface SyncEnd {
+  readonly held: Ranges;
+  readonly seen: VectorClock;
+  /** Present in a comparison: covers the tombstones that the source had removed. */
+  readonly floor?: VectorClock;
+}
+/** The response to a repeated request: the source has already sent this copy of the piece. */
+export type SyncSent = FromServer & {
+  readonly type: 'syncSent';
+  readonly sync: number;
+  readonly piece: number;
+  readonly copy: number;
 };
 /** Reports that the source no longer has the requested transfer. */
 export type SyncGone = FromServer & { readonly type: 'syncGone'; readonly sync: number };
 
 export type PeerMessage =
-  Entries | Receipt | Probe | Digest | AskSeen | Seen | SyncRequest | SyncNext | SyncPiece | SyncGone;
+  | Entries
+  | Receipt
+  | Probe
+  | Digest
+  | AskSeen
+  | Seen
+  | SyncRequest
+  | SyncNext
+  | SyncPiece
+  | SyncSent
+  | SyncGone;
 
 // Messages between the routers of two nodes.
 
@@ -147,7 +173,7 @@ type Fields = Readonly<Record<string, unknown>>;
 export function isPeerMessage(message: Message): message is PeerMessage {
   if (!hasSender(message)) return false;
   const fields: Fields = { ...message };
-  const { run, runs, held, sync, piece, number, end } = fields;
+  const { run, runs, held, applied, kept, sync, nonce, piece, copy, number, end } = fields;
   const { origin, isSyncing, probe, fetched, digest, seen, isIgnorant } = fields;
   switch (message.type) {
     case 'entries':
@@ -165,24 +191,24 @@ export function isPeerMessage(message: Message): message is PeerMessage {
     case 'digest':
       return isNonNegativeInteger(digest);
     case 'askSeen':
-      return number === undefined || isNonNegativeInteger(number);
+      return isNonNegativeInteger(number);
     case 'seen':
       return (
-        isClock(seen) &&
-        typeof isIgnorant === 'boolean' &&
-        (number === undefined || isNonNegativeInteger(number))
+        isClock(seen) && isClock(held) && typeof isIgnorant === 'boolean' && isNonNegativeInteger(number)
       );
     case 'syncRequest':
-      return isNonNegativeInteger(sync) && isRanges(held);
+      return [sync, copy].every(isNonNegativeInteger) && isRanges(applied);
     case 'syncNext':
-      return isNonNegativeInteger(sync) && isNonNegativeInteger(piece);
+      return [sync, nonce, piece, copy].every(isNonNegativeInteger);
     case 'syncPiece':
       return (
-        isNonNegativeInteger(sync) &&
-        isNonNegativeInteger(piece) &&
+        [sync, nonce, piece].every(isNonNegativeInteger) &&
         isBinary(run) &&
+        isRanges(kept) &&
         (end === undefined || isEnd(end))
       );
+    case 'syncSent':
+      return [sync, piece, copy].every(isNonNegativeInteger);
     case 'syncGone':
       return isNonNegativeInteger(sync);
     default:
@@ -221,8 +247,8 @@ function isLinkState(value: unknown): boolean {
 
 function isEnd(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  const { held, seen }: Fields = { ...value };
-  return isRanges(held) && isClock(seen);
+  const { held, seen, floor }: Fields = { ...value };
+  return isRanges(held) && isClock(seen) && (floor === undefined || isClock(floor));
 }
 
 function isMessage(value: unknown): value is Message {

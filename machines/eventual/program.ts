@@ -1,17 +1,16 @@
 import { IDLE_MS } from '../../actors/core/idle-watch.ts';
-import type { LoadProgram, ProgramReference } from '../../actors/core/program.ts';
-import type { Random } from '../../actors/core/world.ts';
-import type { Memory } from '../../actors/storage/memory.ts';
+import type { LoadProgram, ProgramContext, ProgramReference } from '../../actors/core/program.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { defaultsFor, SMALL_PACE } from '../shared/small-journal.ts';
 import { BadServerIdError } from './errors.ts';
 import {
+  hasLostStore,
   loadServerRecords,
   membersRecord,
-  type Recovery,
   recoveryRecord,
   type ServerRecords,
   selfRecord,
+  startRecord,
 } from './replica/records.ts';
 import { replica } from './replica/replica.ts';
 import type { ReplicaInput } from './replica/replica-context.ts';
@@ -30,10 +29,8 @@ export function eventualProgram(settings: Partial<EventualSettings> = {}): Progr
  * Restores a server from its journal and store.
  * @throws BadServerIdError if a node name is not a valid server id.
  */
-export const program: LoadProgram = (
-  { journalBytesMax, node, nodes, memory, journal, store, random },
-  options,
-) => {
+export const program: LoadProgram = (context, options) => {
+  const { journalBytesMax, node, nodes, starts, journal, store, random } = context;
   const settings = withDefaults(
     defaultsFor(EVENTUAL_DEFAULTS, SMALL_PACE, journalBytesMax),
     options as Partial<EventualSettings>,
@@ -42,29 +39,21 @@ export const program: LoadProgram = (
   const records = loadServerRecords(journal, store);
   // Use both sources: the records may be lost, or may list a member that the host has not started yet.
   const members = [...new Set([server, ...nodes.map(idOf), ...records.members])];
-  const origin = originFor(server, records, memory, random);
+  const origin = originFor(server, records, context);
   const isOriginRecorded = origin === records.origin;
-  const isAlone = members.length === 1;
   const state = new ServerState({
     origin,
     records,
     store,
-    isStoreOutdated: !isAlone && hasOutdatedStore(records),
     writeLogBytesMax: settings.writeLogBytesMax,
     runBytesMax: settings.pieceBytesMax,
   });
-  // No other server exists that could have newer versions.
-  if (isAlone) state.confirmAll();
   const { stored } = records;
-  // The server may have stopped in the middle of recovery. Legacy journals have no recovery record.
-  const recorded = records.recovery ?? { isLearning: false, isPartial: state.isUncertain };
-  const recovery: Recovery = {
-    isLearning: !isAlone && (!isOriginRecorded || recorded.isLearning),
-    isPartial: !isAlone && (!isOriginRecorded || recorded.isPartial),
-  };
+  const isLearning = members.length > 1 && (!isOriginRecorded || records.isLearning);
   const startRecords = [
     membersRecord(members),
-    recoveryRecord(recovery),
+    recoveryRecord(isLearning),
+    ...(starts === undefined ? [] : [startRecord(starts.current)]),
     ...(isOriginRecorded ? [] : [selfRecord(origin, stored !== undefined, stored?.written ?? 0)]),
   ];
   return {
@@ -80,8 +69,8 @@ export const program: LoadProgram = (
           random,
           state,
           members,
-          startRecords: startRecords,
-          ...recovery,
+          startRecords,
+          isLearning,
         } satisfies ReplicaInput,
       },
       { role: 'router', input: { server, settings, members } satisfies RouterInput },
@@ -95,34 +84,21 @@ export const program: LoadProgram = (
  * unacknowledged writes.
  */
 function canIdle(settings: EventualSettings): boolean {
-  const { gossipMs, learnMs, retryMsMax, syncRetryMs, syncIdleMs, writeBehindMs, collectMs } = settings;
-  return (
-    Math.max(3 * gossipMs, learnMs, retryMsMax, syncRetryMs, syncIdleMs, writeBehindMs, collectMs) < IDLE_MS
-  );
+  const { gossipMs, learnMs, retryMsMax, syncRetryMs, writeBehindMs } = settings;
+  const collectedMs = settings.neighbourTimeoutMs + settings.absenceMs + gossipMs + settings.collectMs;
+  return Math.max(3 * gossipMs, learnMs, retryMsMax, syncRetryMs, writeBehindMs, collectedMs) < IDLE_MS;
 }
 
-/**
- * Returns the origin for new writes. If the last used counter is unknown, the origin is a new incarnation.
- */
-function originFor(server: number, records: ServerRecords, memory: Memory, random: Random): Origin {
-  if (memory === 'lost' || hasLostStore(records)) return originOf(server, random.integer(1, INCARNATION_MAX));
-  return records.origin ?? originOf(server);
-}
-
-/**
- * Returns whether the store is missing or stale although the journal has already dropped records that were
- * written to it.
- */
-function hasLostStore({ hasStored, stored, written }: ServerRecords): boolean {
-  return hasStored && (stored === undefined || stored.written < written);
-}
-
-/** Returns whether the store belongs to an earlier incarnation, or is older than the journal expects. */
-function hasOutdatedStore(records: ServerRecords): boolean {
-  const { origin, stored } = records;
-  if (stored === undefined) return false;
-  if (hasLostStore(records)) return true;
-  return stored.origin === undefined ? origin === undefined : stored.origin !== origin;
+/** Returns the origin for new writes. If the last used counter is unknown, the origin is a new incarnation. */
+function originFor(
+  server: number,
+  records: ServerRecords,
+  { memory, starts, random }: ProgramContext,
+): Origin {
+  const mayBeCopy =
+    starts !== undefined && (records.startId === undefined || records.startId !== starts.previous);
+  if (memory !== 'lost' && !hasLostStore(records) && !mayBeCopy) return records.origin ?? originOf(server);
+  return originOf(server, random.integer(1, INCARNATION_MAX));
 }
 
 /** @throws BadServerIdError if the node name is not a valid server id. */

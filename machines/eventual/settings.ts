@@ -38,7 +38,7 @@ export interface EventualSettings extends PaceSettings {
    */
   readonly learnMs: number;
   /**
-   * Maximum size of the writes kept for servers that have not acknowledged them, in bytes. Servers fetch
+   * Maximum size of the writes kept for reachable servers that have not acknowledged them, in bytes. Servers fetch
    * older writes by anti-entropy.
    */
   readonly writeLogBytesMax: number;
@@ -51,10 +51,17 @@ export interface EventualSettings extends PaceSettings {
    * Initial delay before an anti-entropy request is retried, in ms. Further retries back off exponentially.
    */
   readonly syncRetryMs: number;
-  /** A server abandons an outgoing anti-entropy transfer after this long without a request, in ms. */
+  /** Maximum time for which a server keeps an anti-entropy transfer while the other server is unreachable, in ms. */
   readonly syncIdleMs: number;
   /** Interval at which tombstones are collected, in ms. */
   readonly collectMs: number;
+  /** A server stops keeping tombstones for another server that has been unreachable for this long, in ms. */
+  readonly absenceMs: number;
+  /**
+   * Beyond this number of tombstones, a server removes them without waiting for any other server. If it cannot, it
+   * rejects the writes of sessions that are ahead of it.
+   */
+  readonly tombstonesMax: number;
   /**
    * Maximum number of clients for which one server can detect duplicate writes. Beyond it, the server forgets the client
    * that has not written for the longest time.
@@ -78,11 +85,13 @@ export const EVENTUAL_DEFAULTS: EventualSettings = {
   writeLogBytesMax: 16 * 1024 * 1024,
   pieceBytesMax: 256 * 1024,
   syncRetryMs: 250,
-  syncIdleMs: 2000,
+  syncIdleMs: 30_000,
   writeBehindMs: 250,
   writeBehindMsMax: 8000,
   writeBehindBytes: 32 * 1024 * 1024,
   collectMs: 500,
+  absenceMs: 1500,
+  tombstonesMax: 16_384,
   attachmentsMax: 16_384,
 };
 
@@ -107,6 +116,8 @@ export const EVENTUAL_RULE = optionsOf<EventualSettings>(
     writeBehindMsMax: milliseconds(0, Number.POSITIVE_INFINITY),
     writeBehindBytes: number(0),
     collectMs: milliseconds(1),
+    absenceMs: milliseconds(0),
+    tombstonesMax: countMax(0),
     attachmentsMax: countMax(1),
   },
   {

@@ -11,12 +11,11 @@ import { VARINT_BYTES_MAX, VarintReader, writeVarint } from './varint.ts';
  * same context form a section. The section header encodes the context as its differences from that of the
  * previous section.
  *
- *   section    0 | origin | counter before the first version | order: changes | past: changes
+ *   section    0 | origin | counter before the first version | order: changes | limit: changes
  *   changes    count | origin, counter (0 removes the origin) | ...
  *   version    counter increment, at least 1 | key bytes | key ... | contents     as in operations.ts
  *
- * The context of a version consists of its `order` and `past` clocks. Both omit the version's own origin,
- * because the version's counter supplies that entry.
+ * The context of a version consists of its `order` and `limit` clocks (causality.ts).
  */
 const SECTION = 0;
 
@@ -30,7 +29,7 @@ export class RunWriter {
   #counter = 0;
   #context: Context | undefined;
   #order: VectorClock = NO_CLOCK;
-  #past: VectorClock = NO_CLOCK;
+  #limit: VectorClock = NO_CLOCK;
   #count = 0;
 
   get size(): number {
@@ -75,7 +74,7 @@ export class RunWriter {
     this.#origin = -1;
     this.#context = undefined;
     this.#order = NO_CLOCK;
-    this.#past = NO_CLOCK;
+    this.#limit = NO_CLOCK;
     if (this.#bytes.length > 1024 * 1024) this.#bytes = Buffer.allocUnsafeSlow(BYTES_MIN);
     return run;
   }
@@ -83,13 +82,13 @@ export class RunWriter {
   #beginVersion(origin: Origin, counter: number, context: Context, bytes: number): void {
     if (origin !== this.#origin || counter <= this.#counter || context !== this.#context) {
       const order = changesBetween(this.#order, context.order);
-      const past = changesBetween(this.#past, context.past);
-      if (origin !== this.#origin || counter <= this.#counter || order.length + past.length > 0) {
-        this.#writeSection(origin, counter - 1, order, past);
+      const limit = changesBetween(this.#limit, context.limit);
+      if (origin !== this.#origin || counter <= this.#counter || order.length + limit.length > 0) {
+        this.#writeSection(origin, counter - 1, order, limit);
       }
       this.#context = context;
       this.#order = context.order;
-      this.#past = context.past;
+      this.#limit = context.limit;
     }
     this.#reserve(VARINT_BYTES_MAX + bytes);
     this.#write(counter - this.#counter);
@@ -97,12 +96,12 @@ export class RunWriter {
     this.#count += 1;
   }
 
-  #writeSection(origin: Origin, counter: number, order: readonly number[], past: readonly number[]): void {
-    this.#reserve((5 + order.length + past.length) * VARINT_BYTES_MAX);
+  #writeSection(origin: Origin, counter: number, order: readonly number[], limit: readonly number[]): void {
+    this.#reserve((5 + order.length + limit.length) * VARINT_BYTES_MAX);
     this.#write(SECTION);
     this.#write(origin);
     this.#write(counter);
-    this.#position = writePairs(past, this.#bytes, writePairs(order, this.#bytes, this.#position));
+    this.#position = writePairs(limit, this.#bytes, writePairs(order, this.#bytes, this.#position));
     this.#origin = origin;
     this.#counter = counter;
   }
@@ -179,8 +178,8 @@ export class RunReader {
     this.origin = this.#reader.next();
     this.counter = this.#reader.next();
     const order = this.#readChanged(this.context.order);
-    const past = this.#readChanged(this.context.past);
-    this.context = { order, past };
+    const limit = this.#readChanged(this.context.limit);
+    this.context = { order, limit };
   }
 
   #readChanged(clock: VectorClock): VectorClock {
@@ -222,10 +221,10 @@ function changesBetween(from: VectorClock, to: VectorClock): number[] {
  * Encodes a context into `target` in its stored form: for each clock, the number of entries and then the
  * pairs of origin and counter.
  */
-export function packContext({ order, past }: Context, target: Span): void {
+export function packContext({ order, limit }: Context, target: Span): void {
   target.end = 0;
-  const { bytes } = target.reserve((2 + order.length + past.length) * VARINT_BYTES_MAX);
-  target.end = writePairs(past, bytes, writePairs(order, bytes, 0));
+  const { bytes } = target.reserve((2 + order.length + limit.length) * VARINT_BYTES_MAX);
+  target.end = writePairs(limit, bytes, writePairs(order, bytes, 0));
 }
 
 /** Writes the number of pairs followed by the pairs, and returns the end offset. */
@@ -241,7 +240,7 @@ function writePairs(numbers: readonly number[], target: Buffer, start: number): 
  */
 export function readContext(reader: VarintReader): Context {
   const order = readClock(reader);
-  return { order, past: readClock(reader) };
+  return { order, limit: readClock(reader) };
 }
 
 function readClock(reader: VarintReader): VectorClock {
@@ -266,7 +265,7 @@ export function checkRun(run: Uint8Array, isMember: (server: number) => boolean)
       if (version.context === context) continue;
       context = version.context;
       check(version.origin);
-      for (const clock of [context.order, context.past]) {
+      for (const clock of [context.order, context.limit]) {
         for (let at = 0; at < clock.length; at += 2) check(clock[at]!);
       }
     }

@@ -1,6 +1,7 @@
 import type { Random } from '../../../actors/core/world.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
 import { NEW_SESSION, type Session } from '../versions/session.ts';
+import type { WriteSet } from '../versions/write-set.ts';
 
 /** The progress of one client's writes at a server, used to process each message once and in order. */
 export interface Attachment {
@@ -10,6 +11,8 @@ export interface Attachment {
   written: number;
   /** The session that was returned for the last written message. */
   session: Session;
+  /** The numbers of the rejected messages, as writes of origin 0, and the reason for the last rejection. */
+  refusals?: { readonly numbers: WriteSet; readonly code: string; readonly message: string };
 }
 
 /**

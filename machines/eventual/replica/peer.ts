@@ -12,8 +12,8 @@ export class Peer {
   held = new WriteSet();
   /** Whether the peer has sent a receipt since it last became reachable. */
   hasAnswered = false;
-  /** Whether the peer's last receipt was not marked as partial ({@link Receipt}). */
-  isComplete = false;
+  /** For how long the peer has been unreachable, counted in gossip rounds. */
+  absentMs = 0;
   /** Whether the peer is fetching missing writes. */
   isSyncing = false;
   /**
@@ -35,12 +35,7 @@ export class Peer {
     return [this.#origin, this.#probedCounter, this.#backOffMs, this.#waitedMs];
   }
 
-  handleReceipt({
-    origin,
-    held,
-    isSyncing,
-    isPartial,
-  }: Pick<Receipt, 'origin' | 'held' | 'isSyncing' | 'isPartial'>): void {
+  handleReceipt({ origin, held, isSyncing }: Pick<Receipt, 'origin' | 'held' | 'isSyncing'>): void {
     if (origin !== this.#origin) {
       // The peer has a new incarnation, so its earlier acknowledgements no longer count.
       this.#origin = origin;
@@ -50,7 +45,6 @@ export class Peer {
     const before = this.acknowledged;
     this.held.addRanges(held);
     this.isSyncing = isSyncing;
-    this.isComplete = isPartial !== true;
     if (this.acknowledged > before) this.resetRetry();
   }
 
@@ -64,7 +58,7 @@ export class Peer {
   }
 
   get digest(): number {
-    return digestOf(this.held.ranges, !this.isComplete);
+    return digestOf(this.held.ranges);
   }
 
   /**

@@ -4,8 +4,8 @@ import type { JournalKey, JournalView, JournalWrite } from '../../../actors/stor
 import { FROM_A_COPY, SynodError } from '../../../actors/support/errors.ts';
 import { isNonNegativeInteger } from '../../shared/integers.ts';
 import { isOrigin, isServerId, type Origin } from '../versions/origin.ts';
-import { isClock, type VectorClock } from '../versions/vector-clock.ts';
-import { isRanges, NO_RANGES, type Ranges } from '../versions/write-set.ts';
+import { isClock, NO_CLOCK, type VectorClock } from '../versions/vector-clock.ts';
+import { isRanges, NO_RANGES, type Ranges, WriteSet } from '../versions/write-set.ts';
 
 /*
  * The records of a server. The journal has these, which are flushed before any message that depends on them
@@ -13,7 +13,8 @@ import { isRanges, NO_RANGES, type Ranges } from '../versions/write-set.ts';
  *
  *   self                the origin, whether the store was ever written, and how many times
  *   members
- *   recovery            what the server still has to recover from other servers
+ *   recovery            whether the server is still learning
+ *   start               the id of the last start, if the host provides one
  *   log | counter       a run of local writes that starts at this counter
  *   redo | number       changes received from other servers
  *
@@ -22,11 +23,12 @@ import { isRanges, NO_RANGES, type Ranges } from '../versions/write-set.ts';
  *   versions | key      the versions of a key (siblings.ts)
  *   state               the writes that the server holds, as of the same transaction
  *
- * A redo record is deleted once its changes are in the store. A log record must also have left the write log.
+ * A log or redo record is deleted once its changes are in the store.
  */
 const SELF: JournalKey = ['self'];
 const MEMBERS: JournalKey = ['members'];
 const RECOVERY: JournalKey = ['recovery'];
+const START: JournalKey = ['start'];
 const LOG = 'log';
 const REDO = 'redo';
 const STATE: JournalKey = ['state'];
@@ -38,18 +40,10 @@ export type Redo =
   /** Versions from a transfer that is still in progress. */
   | readonly [kind: 'versions', run: Uint8Array]
   /**
-   * The end of a transfer: the newly held writes, a clock to order local writes after, and the versions to
-   * delete.
+   * The end of a transfer: the newly held writes, a clock to order local writes after, the versions to delete, and the
+   * floor to adopt.
    */
-  | readonly [kind: 'held', held: Ranges, seen: VectorClock, dropped: Ranges];
-
-/** The recovery progress of a server that is new or has lost data. */
-export interface Recovery {
-  /** The server does not know yet which writes its own writes must be ordered after. */
-  readonly isLearning: boolean;
-  /** The server does not have all data yet. */
-  readonly isPartial: boolean;
-}
+  | readonly [kind: 'held', held: Ranges, seen: VectorClock, dropped: Ranges, floor: VectorClock];
 
 /** The records of a server, without the versions. */
 export interface ServerRecords {
@@ -63,8 +57,9 @@ export interface ServerRecords {
    */
   readonly written: number;
   readonly members: readonly number[];
-  /** Undefined for a new server and in legacy journals. */
-  readonly recovery: Recovery | undefined;
+  /** Whether the server does not know yet which writes its own writes must be ordered after. */
+  readonly isLearning: boolean;
+  readonly startId: string | undefined;
   readonly log: readonly { readonly first: number; readonly run: Uint8Array }[];
   readonly redo: readonly { readonly number: number; readonly parts: readonly Redo[] }[];
   /** Undefined if the store is empty. */
@@ -76,10 +71,15 @@ export interface StoredState {
   readonly seen: VectorClock;
   /** The server's origin when the record was written. Undefined in legacy records. */
   readonly origin: Origin | undefined;
-  /** Writes whose versions are stored, but may have been superseded by writes that the server lacks. */
+  /** The writes that an unfinished transfer has applied, and that do not count as held. */
   readonly unsure: Ranges;
   /** The number of store transactions, including this one. 0 in legacy records. */
   readonly written: number;
+  /** See the fields of `ServerState` with the same names. */
+  readonly floor: VectorClock;
+  readonly contested: VectorClock;
+  /** Undefined in legacy records. */
+  readonly acknowledged: number | undefined;
 }
 
 export function selfRecord(origin: Origin, hasStored: boolean, written: number): JournalWrite {
@@ -90,8 +90,12 @@ export function membersRecord(members: readonly number[]): JournalWrite {
   return { key: MEMBERS, value: pack(members) };
 }
 
-export function recoveryRecord({ isLearning, isPartial }: Recovery): JournalWrite {
-  return { key: RECOVERY, value: pack([isLearning, isPartial]) };
+export function recoveryRecord(isLearning: boolean): JournalWrite {
+  return { key: RECOVERY, value: pack([isLearning]) };
+}
+
+export function startRecord(id: string): JournalWrite {
+  return { key: START, value: pack(id) };
 }
 
 export function logRecord(first: number, run: Uint8Array): JournalWrite {
@@ -102,8 +106,9 @@ export function redoRecord(number: number, parts: readonly Redo[]): JournalWrite
   return { key: [REDO, number], value: pack(parts), isTransient: true };
 }
 
-export function stateRecord({ held, seen, origin, unsure, written }: StoredState): JournalWrite {
-  return { key: STATE, value: pack([held, seen, origin, unsure, written]) };
+export function stateRecord(state: StoredState): JournalWrite {
+  const { held, seen, origin, unsure, written, floor, contested, acknowledged } = state;
+  return { key: STATE, value: pack([held, seen, origin, unsure, written, floor, contested, acknowledged]) };
 }
 
 export function deleteLogRecord(first: number): JournalWrite {
@@ -127,35 +132,35 @@ export function loadServerRecords(journal: JournalView, store: JournalView): Ser
     return { origin, hasStored, written };
   });
   const members = [journal, store].flatMap((view) => read(view, MEMBERS, toMembers) ?? []);
-  const recovery = read(journal, RECOVERY, (value) => {
-    if (!Array.isArray(value)) throw corrupt('recovery');
-    const [isLearning, isPartial] = value as unknown[];
-    if (typeof isLearning !== 'boolean' || typeof isPartial !== 'boolean') throw corrupt('recovery');
-    return { isLearning, isPartial };
+  const isLearning = read(journal, RECOVERY, (value) => {
+    if (!Array.isArray(value) || typeof value[0] !== 'boolean') throw corrupt('recovery');
+    return value[0];
+  });
+  const startId = read(journal, START, (value) => {
+    if (typeof value !== 'string') throw corrupt('start');
+    return value;
   });
   const log = [...journal.range([LOG])].map(([key, run]) => ({ first: Number(key[1]), run: copy(run) }));
   const redo = [...journal.range([REDO])].map(([key, record]) => {
     const number = Number(key[1]);
     return { number, parts: toRedo(decode(`redo ${number}`, record), `redo ${number}`) };
   });
-  const stored = read(store, STATE, (value) => {
-    if (!Array.isArray(value)) throw corrupt('state');
-    const [held, seen, origin, unsure = NO_RANGES, written = 0] = value as unknown[];
-    const isKnown = origin === undefined || isOrigin(origin);
-    if (!isRanges(held) || !isClock(seen) || !isKnown || !isRanges(unsure) || !isNonNegativeInteger(written))
-      throw corrupt('state');
-    return { held, seen, origin, unsure, written };
-  });
   return {
     origin: self?.origin,
     hasStored: self?.hasStored ?? false,
     written: self?.written ?? 0,
     members,
-    recovery,
+    isLearning: isLearning ?? false,
+    startId,
     log,
     redo,
-    stored,
+    stored: read(store, STATE, toState),
   };
+}
+
+/** Returns whether the store is missing or stale, although the journal has dropped records that were written to it. */
+export function hasLostStore({ hasStored, stored, written }: ServerRecords): boolean {
+  return hasStored && (stored === undefined || stored.written < written);
 }
 
 export function corrupt(record: string, cause?: unknown): SynodError {
@@ -189,15 +194,33 @@ function toMembers(value: unknown): readonly number[] {
   return value;
 }
 
+function toState(value: unknown): StoredState {
+  if (!Array.isArray(value) || !isRanges(value[0])) throw corrupt('state');
+  const held = value[0];
+  const [, seen, origin, unsure = NO_RANGES, written = 0, ...rest] = value as unknown[];
+  const [floor = legacyFloorOf(held), contested = NO_CLOCK, acknowledged] = rest;
+  if (!isClock(seen) || !isClock(floor) || !isClock(contested)) throw corrupt('state');
+  if (!isRanges(unsure) || !isNonNegativeInteger(written)) throw corrupt('state');
+  if (origin !== undefined && !isOrigin(origin)) throw corrupt('state');
+  if (acknowledged !== undefined && !isNonNegativeInteger(acknowledged)) throw corrupt('state');
+  return { held, seen, origin, unsure, written, floor, contested, acknowledged };
+}
+
+/** Legacy records have no floor, so any of their writes may be a tombstone that was removed. */
+function legacyFloorOf(held: Ranges): VectorClock {
+  return new WriteSet(held).clock;
+}
+
 function toRedo(value: unknown, name: string): Redo[] {
   if (!Array.isArray(value)) throw corrupt(name);
   return value.map((part: unknown): Redo => {
     if (!Array.isArray(part)) throw corrupt(name);
     // Legacy records have no `dropped` field.
-    const [kind, payload, seen, dropped = NO_RANGES] = part as unknown[];
+    const [kind, payload, seen, dropped = NO_RANGES, floor] = part as unknown[];
     if ((kind === 'entries' || kind === 'versions') && isBinary(payload)) return [kind, payload];
-    if (kind === 'held' && isRanges(payload) && isClock(seen) && isRanges(dropped))
-      return [kind, payload, seen, dropped];
+    if (kind !== 'held' || !isRanges(payload) || !isClock(seen) || !isRanges(dropped)) throw corrupt(name);
+    if (floor === undefined || isClock(floor))
+      return [kind, payload, seen, dropped, floor ?? legacyFloorOf(payload)];
     throw corrupt(name);
   });
 }

@@ -8,6 +8,7 @@ import type {
   Dumped,
   EventualStatus,
   MembersNoted,
+  Pong,
   Read,
   ReadRefused,
   Unattached,
@@ -18,15 +19,17 @@ import type {
   Written,
 } from '../client-messages.ts';
 import { countOperations } from '../encoding/operations.ts';
-import { BadOperationError } from '../errors.ts';
+import { BadOperationError, TooManyTombstonesError } from '../errors.ts';
 import { isServers } from '../messages.ts';
 import { canServeRead } from '../versions/causality.ts';
-import { isSession, mergeSessions, NEW_SESSION } from '../versions/session.ts';
-import { isClock } from '../versions/vector-clock.ts';
+import { isSession, PAST_RANGES_MAX, type Session } from '../versions/session.ts';
+import { isRanges, WriteSet } from '../versions/write-set.ts';
 import {
   type Arguments,
   checkClock,
+  checkRanges,
   gatherLater,
+  isFetching,
   neighboursOf,
   noteMembers,
   persistRedo,
@@ -47,6 +50,7 @@ export const actions = {
   write,
   gather,
   detach,
+  answerPing,
   rejectRead,
   replyBehind,
   read,
@@ -65,7 +69,7 @@ export const guards = {
   isInvalidRead: ({ context, event }: Arguments) =>
     event.type === 'read' && findReadError(context, event) !== undefined,
   holdsSessionPast: ({ context, event }: Arguments) =>
-    event.type === 'read' && canServeRead(context.state.held, event.past),
+    event.type === 'read' && canServeRead(context.state.applied, event.past),
 };
 
 /** Returns the number of a write message minus the number that its attachment expects next. */
@@ -76,6 +80,7 @@ function distanceFromExpected({ context, event }: Arguments): number {
 
 function attach({ context, event }: Arguments): Effect[] {
   if (event.type !== 'attach') return [];
+  if (event.previous !== undefined) endAttachment(context, event.previous);
   const attachment = context.attachments.open();
   // Attachments are not persisted, so the response need not wait for the flush.
   return [sendEarly<Attached>(event.from, { type: 'attached', id: event.id, attachment })];
@@ -94,11 +99,15 @@ function replyGap({ context, event }: Arguments): Effect[] {
   return [send<WriteGap>(from, { type: 'writeGap', attachment, expected })];
 }
 
-/** Responds with the latest session, which covers the original message. */
+/** Repeats a rejection, or responds with the latest session, which covers the original message. */
 function acknowledgeDuplicate({ context, event }: Arguments): Effect[] {
   assertEvent(event, 'write');
   const { from, attachment, number } = event;
-  const { written, session } = context.attachments.find(attachment)!;
+  const { written, session, refusals } = context.attachments.find(attachment)!;
+  if (refusals?.numbers.has(0, number)) {
+    const { code, message } = refusals;
+    return [send<WriteRefused>(from, { type: 'writeRefused', attachment, number, code, message })];
+  }
   // The original is still queued, and its response will follow.
   if (number > written) return [];
   return [send<Written>(from, { type: 'written', attachment, number, session })];
@@ -112,12 +121,14 @@ function write({ context, event }: Arguments): Effect[] {
   attached.expected += 1;
   try {
     checkClock(context, session.order);
-    checkClock(context, session.past);
+    checkRanges(context, session.past);
     countOperations(event.operations);
+    checkRoomForTombstones(context, session);
   } catch (error) {
     if (!(error instanceof SynodError)) throw error;
     const { code, message } = error;
-    attached.written = number;
+    attached.refusals = { numbers: attached.refusals?.numbers ?? new WriteSet(), code, message };
+    attached.refusals.numbers.add(0, number);
     return [send<WriteRefused>(from, { type: 'writeRefused', attachment, number, code, message })];
   }
   context.waiting.push({ client: from, attachment, number, session, operations: event.operations });
@@ -140,23 +151,51 @@ function gather({ context }: Pick<Arguments, 'context'>): Effect[] {
   }
   const { sendBytes } = context.settings;
   if (!context.isExchanging || context.unsentBytes >= sendBytes) effects.push(...sendUnsent(context));
-  waiting.forEach(({ client, attachment, number }, index) => {
-    const session = sessions[index]!;
+  waiting.forEach(({ client, attachment, number, session: before }, index) => {
     const attached = context.attachments.find(attachment);
+    const { order, past: written } = sessions[index]!;
+    // A duplicate of an earlier message gets this session too.
+    const past = new WriteSet(attached?.session.past);
+    past.addRanges(before.past.filter(([origin]) => origin === state.origin));
+    past.addRanges(written);
+    past.fillGaps(PAST_RANGES_MAX, state.applied);
+    const session = { order, past: past.ranges };
     if (attached !== undefined) {
       attached.written = number;
       attached.session = session;
     }
     effects.push(send<Written>(client, { type: 'written', attachment, number, session }));
   });
-  // A single member needs no acknowledgements.
-  if (context.members.size === 1) trimLog(context);
+  trimLog(context);
   return effects;
+}
+
+/**
+ * The writes of a session that is ahead of this server can leave tombstones that stay until the server has caught up. If
+ * the session's earlier writes are lost, it never does.
+ * @throws SynodError `SYNOD_DEPENDENCY` if the server already keeps too many of them.
+ */
+function checkRoomForTombstones({ server, state, settings, stuck }: ReplicaContext, { past }: Session): void {
+  if (Math.min(stuck, state.versions.tombstones) <= settings.tombstonesMax) return;
+  if (!canServeRead(state.applied, past)) throw new TooManyTombstonesError(server, settings.tombstonesMax);
 }
 
 function detach({ context, event }: Arguments): void {
   if (event.type === 'detach' && isWellFormedString(event.attachment))
-    context.attachments.delete(event.attachment);
+    endAttachment(context, event.attachment);
+}
+
+/** The client has given up its queued writes, which could otherwise supersede its later ones. */
+function endAttachment(context: ReplicaContext, name: string): void {
+  context.attachments.delete(name);
+  context.waiting = context.waiting.filter(({ attachment }) => attachment !== name);
+}
+
+/** The response must follow those to the client's earlier requests, so it waits for the flush. */
+function answerPing({ context, event }: Arguments): Effect[] {
+  assertEvent(event, 'ping');
+  if (context.waiting.some(({ client }) => client === event.from)) return [];
+  return [send<Pong>(event.from, { type: 'pong', number: event.number })];
 }
 
 function rejectRead({ context, event }: Arguments): Effect[] {
@@ -172,21 +211,12 @@ function replyBehind({ event }: Arguments): Effect[] {
 
 function read({ context, event }: Arguments): Effect[] {
   assertEvent(event, 'read');
-  const { from, id, keys } = event;
-  const { versions } = context.state;
-  let session = NEW_SESSION;
-  const values: unknown[] = [];
-  let bytes = 0;
-  for (const key of keys) {
-    const { value, ...shown } = versions.read(key);
-    bytes += estimateBytes(value);
-    // The client requests the rest. Keep the response small: a client on a slow link repeats its request, and
-    // each copy gets a response, so large responses would fill the link with duplicates.
-    if (bytes > context.settings.pieceBytesMax && values.length > 0) break;
-    session = mergeSessions(session, shown);
-    values.push(value);
-  }
-  return [send<Values>(from, { type: 'values', id, values, session })];
+  const { from, id, keys, past } = event;
+  // The client requests the rest.
+  const { values, session, isJournaled } = context.state.read(keys, past, context.settings.pieceBytesMax);
+  // After a crash, the server must still have what the session has read.
+  const flush = isJournaled ? [] : persistRedo(context);
+  return [...flush, send<Values>(from, { type: 'values', id, values, session })];
 }
 
 function handleMembers({ context, event }: Arguments): Effect[] {
@@ -202,7 +232,7 @@ function handleMembers({ context, event }: Arguments): Effect[] {
 function reportStatus({ context, event }: Arguments): Effect[] {
   if (event.type !== 'status') return [];
   const effects = exchange({ context });
-  const { server, state, routes, members, waiting, sync, peers } = context;
+  const { server, state, routes, members, waiting, peers } = context;
   const { held, versions, log, counter } = state;
   const reachable = reachableFrom(context).sort((a, b) => a - b);
   const isAcknowledged = reachable.every((other) => (peers.get(other)?.acknowledged ?? 0) >= counter);
@@ -216,13 +246,13 @@ function reportStatus({ context, event }: Arguments): Effect[] {
       held: held.clock,
       ...versions.digests,
       keys: versions.keys,
-      tombstones: versions.tombstones.size,
-      logEntries: log.size,
+      tombstones: versions.tombstones,
+      logEntries: counter - state.acknowledged,
       logBytes: log.bytes,
       neighbours: neighboursOf(context).sort((a, b) => a - b),
       reachable,
       nextHops: reachable.map((other) => routes.get(other)!),
-      isQuiet: waiting.length === 0 && sync === undefined && isAcknowledged,
+      isQuiet: waiting.length === 0 && !isFetching(context) && isAcknowledged,
     }),
   ];
 }
@@ -256,11 +286,11 @@ function isWrite(message: Write): boolean {
 }
 
 function findReadError(context: ReplicaContext, { past, keys }: Read): SynodError | undefined {
-  if (!isClock(past) || !Array.isArray(keys) || !keys.every(isWellFormedString)) {
-    return new BadOperationError("a read requires the session's past clock and an array of keys");
+  if (!isRanges(past) || !Array.isArray(keys) || !keys.every(isWellFormedString)) {
+    return new BadOperationError("a read requires the session's past and an array of keys");
   }
   try {
-    checkClock(context, past);
+    checkRanges(context, past);
     return undefined;
   } catch (error) {
     if (error instanceof SynodError) return error;

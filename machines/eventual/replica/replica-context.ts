@@ -1,11 +1,5 @@
 import type { Address, Received } from '../../../actors/core/address.ts';
-import {
-  type DoneEvent,
-  type Effect,
-  type PersistedEvent,
-  persist,
-  send,
-} from '../../../actors/core/effects.ts';
+import { type Effect, type PersistedEvent, persist, send, stop } from '../../../actors/core/effects.ts';
 import type { Random } from '../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import type { ClientMessage } from '../client-messages.ts';
@@ -30,20 +24,20 @@ import type { VectorClock } from '../versions/vector-clock.ts';
 import { type Ranges, WriteSet } from '../versions/write-set.ts';
 import { Attachments } from './attachments.ts';
 import { Peer } from './peer.ts';
-import { membersRecord, type Recovery, recoveryRecord } from './records.ts';
+import { membersRecord } from './records.ts';
 import type { ServerState } from './server-state.ts';
-import { Stability } from './stability.ts';
 import type { LoggedRun } from './write-log.ts';
 
 export const NONCE_MAX = 2 ** 31 - 1;
 
-export interface ReplicaInput extends Recovery {
+export interface ReplicaInput {
+  readonly isLearning: boolean;
   readonly server: number;
   readonly settings: EventualSettings;
   readonly random: Random;
   readonly state: ServerState;
   readonly members: readonly number[];
-  /** The records to persist at startup: the members, the recovery progress, and the origin if it is new. */
+  /** The records to persist at startup, such as the members, and the origin if it is new. */
   readonly startRecords: readonly JournalWrite[];
 }
 
@@ -60,17 +54,24 @@ export interface WaitingWrite {
 export interface Sync {
   readonly from: number;
   readonly number: number;
-  /**
-   * Whether the transfer requests all versions instead of only the missing ones
-   * ({@link ReplicaContext.isPartial}).
-   */
-  readonly isFull: boolean;
+  /** The nonce of the first piece. */
+  nonce: number | undefined;
   /** The index of the next piece. */
   piece: number;
-  /** How many times that piece has been requested. */
-  attempts: number;
-  /** The writes whose versions were received. */
-  readonly received: WriteSet;
+  /** The number of copies of that piece that are known to be lost. */
+  copy: number;
+  /** For how long the server has waited for that piece, up to its last request. */
+  waitedMs: number;
+  /** The writes whose versions the source has sent or named. */
+  readonly named: WriteSet;
+}
+
+/** An outgoing anti-entropy transfer. */
+export interface Sending {
+  readonly sync: number;
+  readonly nonce: number;
+  /** The keys of the versions that the receiver lacked. */
+  readonly keys: ReadonlySet<string>;
 }
 
 export interface ReplicaContext {
@@ -87,13 +88,6 @@ export interface ReplicaContext {
   readonly askSeenNonce: number;
   /** Whether this server is still asking other servers which writes its own writes must be ordered after. */
   isLearning: boolean;
-  /**
-   * Whether this server is new or has lost data, and has not finished recovery ({@link Receipt}). Until then,
-   * a version that arrives late may be a deleted one whose tombstone all servers have collected. Recovery
-   * ends with a full transfer from a complete neighbour, or when {@link Stability} shows that no server is
-   * complete.
-   */
-  isPartial: boolean;
   /** The other servers that reported that they are learning too. Used only while `isLearning` is true. */
   readonly othersLearning: Set<number>;
   /** All known members, including this server. */
@@ -122,9 +116,16 @@ export interface ReplicaContext {
   /** Missing writes that this server must fetch, because no server will send them unasked. */
   toFetch: WriteSet;
   sync: Sync | undefined;
-  /** The number of each outgoing transfer, by receiving server. */
-  readonly sending: Map<number, number>;
-  readonly stability: Stability;
+  /** The number of incoming transfers that were abandoned since the last one that completed. */
+  abandoned: number;
+  /** The outgoing transfers, by receiving server. */
+  readonly sending: Map<number, Sending>;
+  /** Everything on which the last periodic collection of tombstones depended. */
+  collectedUnder: string | undefined;
+  /** The number of tombstones that the last collection could not remove, even without waiting for other servers. */
+  uncollectable: number;
+  /** How many of those supersede a write that this server lacks. */
+  stuck: number;
 }
 
 export type ReplicaEvent =
@@ -133,7 +134,6 @@ export type ReplicaEvent =
   | Received<Topology>
   | Received<Meet>
   | Received<Gather>
-  | DoneEvent
   | (PersistedEvent & { readonly from: Address });
 export interface Arguments {
   readonly context: ReplicaContext;
@@ -142,7 +142,7 @@ export interface Arguments {
 export type OnlyContext = Pick<Arguments, 'context'>;
 
 export function newReplicaContext(input: ReplicaInput): ReplicaContext {
-  const { server, settings, random, state, members, startRecords, isLearning, isPartial } = input;
+  const { server, settings, random, state, members, startRecords, isLearning } = input;
   return {
     server,
     self: replicaOf(server),
@@ -152,7 +152,6 @@ export function newReplicaContext(input: ReplicaInput): ReplicaContext {
     startRecords,
     askSeenNonce: random.integer(1, NONCE_MAX),
     isLearning,
-    isPartial,
     othersLearning: new Set(),
     members: new Set([server, ...members]),
     peers: new Map(),
@@ -170,8 +169,11 @@ export function newReplicaContext(input: ReplicaInput): ReplicaContext {
     missingBefore: new WriteSet(),
     toFetch: new WriteSet(),
     sync: undefined,
+    abandoned: 0,
     sending: new Map(),
-    stability: new Stability(),
+    collectedUnder: undefined,
+    uncollectable: 0,
+    stuck: 0,
   };
 }
 
@@ -189,11 +191,16 @@ export function peerOf({ peers, state }: ReplicaContext, server: number): Peer {
   return peer;
 }
 
-/** Removes the writes that all other members have acknowledged from the write log. */
+/**
+ * Notes which local writes the other members have acknowledged. The write log keeps none for an unreachable server, which
+ * catches up by anti-entropy.
+ */
 export function trimLog(context: ReplicaContext): void {
   const { state, peers } = context;
-  const acknowledged = othersOf(context).map((other) => peers.get(other)?.acknowledged ?? 0);
-  state.log.acknowledged(Math.min(state.counter, ...acknowledged));
+  const acknowledgedBy = (servers: readonly number[]): number =>
+    Math.min(state.counter, ...servers.map((server) => peers.get(server)?.acknowledged ?? 0));
+  state.acknowledged = Math.max(state.acknowledged, acknowledgedBy(othersOf(context)));
+  state.log.acknowledged(acknowledgedBy(reachableFrom(context)));
 }
 
 export function reachableFrom({ routes }: ReplicaContext): number[] {
@@ -201,6 +208,11 @@ export function reachableFrom({ routes }: ReplicaContext): number[] {
 }
 export function neighboursOf({ routes }: ReplicaContext): number[] {
   return [...routes].flatMap(([server, next]) => (server === next ? [server] : []));
+}
+
+/** Returns whether a transfer is in progress, and its source is still a neighbour. */
+export function isFetching({ sync, routes }: ReplicaContext): boolean {
+  return sync !== undefined && routes.get(sync.from) === sync.from;
 }
 
 /** Returns the fields that every message to another server carries. */
@@ -258,27 +270,22 @@ export function sendReceipt(
     held: state.held.ranges,
     isSyncing: sync !== undefined,
     probe: 0,
-    ...(context.isPartial ? { isPartial: true } : {}),
     ...more,
   };
   return [...persistRedo(context), ...post(context, to, receipt)];
 }
 
-/** Ends recovery, because this server has fetched all data or no other server has more. */
-export function becomeComplete(context: ReplicaContext): Effect[] {
-  context.state.confirmAll();
-  context.isPartial = false;
-  context.stability.end();
-  return [...persistRedo(context), persist(recoveryRecord(context))];
+/** Ends the outgoing transfer to a server, if there is one. */
+export function stopSending({ sending }: ReplicaContext, to: number): Effect[] {
+  return sending.delete(to) ? [stop('syncSender', String(to))] : [];
 }
 
 /** Adds any unknown members, persists the member list, and notifies the router. */
 export function noteMembers(context: ReplicaContext, members: readonly number[]): Effect[] {
-  const { server, members: known, stability } = context;
+  const { server, members: known } = context;
   const newcomers = members.filter((member) => !known.has(member));
   if (newcomers.length === 0) return [];
   for (const member of newcomers) known.add(member);
-  stability.end();
   return [
     persist(membersRecord([...known])),
     send<KnownMembers>(routerOf(server), { type: 'knownMembers', members: [...known] }),

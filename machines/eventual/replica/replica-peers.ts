@@ -21,9 +21,9 @@ import {
   reachableFrom,
   senderFields,
   sendReceipt,
+  stopSending,
   trimLog,
 } from './replica-context.ts';
-import { checkStability, recordStabilityResponse } from './replica-stability.ts';
 
 /** Limits one retransmission of lost writes, as a multiple of `pieceBytesMax`. */
 const RESEND_PIECES_MAX = 4;
@@ -65,7 +65,7 @@ function handleReceipt(args: Arguments): Effect[] {
     const unsent = hasAnswered ? new WriteSet(receipt.fetched) : peer.held;
     context.toFetch.addAll(unsent.minus(context.state.held));
     trimLog(context);
-    const effects = recordStabilityResponse(context, receipt);
+    const effects = receipt.isSyncing ? [] : stopSending(context, receipt.sender);
     if (receipt.probe === 0 || receipt.probe !== peer.probe || receipt.isSyncing) return effects;
     return [...effects, ...resendLost(context, receipt.sender)];
   });
@@ -119,13 +119,19 @@ function probeUnacknowledged({ context }: OnlyContext): Effect[] {
  * writes have not changed, sends only a digest.
  */
 function gossip({ context }: OnlyContext): Effect[] {
-  const { state, isPartial, othersLearning, informed } = context;
-  const digest = digestOf(state.held.ranges, isPartial);
+  const { state, settings, routes, sending, othersLearning, informed } = context;
+  for (const other of othersOf(context))
+    if (!routes.has(other)) peerOf(context, other).absentMs += settings.gossipMs;
+  const digest = digestOf(state.held.ranges);
   const reachable = reachableFrom(context);
   const effects = askSeen(
     context,
     reachable.filter((server) => !othersLearning.has(server)),
   );
+  for (const to of sending.keys())
+    if (peerOf(context, to).absentMs >= settings.syncIdleMs) effects.push(...stopSending(context, to));
+  // The response shows whether an outgoing transfer is still wanted.
+  effects.push(...post(context, [...sending.keys()], probeMessage(context, 0), 'early'));
   if (digest === context.sentDigest) {
     effects.push(...post(context, reachable, { type: 'digest', ...senderFields(context), digest }, 'early'));
   } else {
@@ -148,19 +154,14 @@ function updateRoutes({ context, event }: Arguments): Effect[] {
   for (const [server, peer] of context.peers) if (!context.routes.has(server)) peer.disconnect();
   const reachable = reachableFrom(context);
   const newcomers = reachable.filter((server) => !before.has(server));
-  for (const server of newcomers) peerOf(context, server);
+  for (const server of newcomers) peerOf(context, server).absentMs = 0;
+  trimLog(context);
   const rerouted = reachable.filter((server) => before.get(server) !== context.routes.get(server));
   const effects = askSeen(context, rerouted);
-  if (newcomers.length === 0) return effects;
-  effects.push(...sendReceipt(context, newcomers));
-  // Lets a cluster in which all servers are new finish recovery without waiting for the timer.
-  return context.isPartial ? [...effects, ...checkStability({ context })] : effects;
+  return newcomers.length === 0 ? effects : [...effects, ...sendReceipt(context, newcomers)];
 }
 
-/**
- * Asks other servers which writes they have seen. A server without data must order its first write after all
- * of them. That includes tombstones that some servers have collected and others still store.
- */
+/** Asks other servers which writes they have seen. Otherwise, older values could win over this server's first writes. */
 function askSeen(context: ReplicaContext, to: readonly number[]): Effect[] {
   if (!context.isLearning) return [];
   return post(
@@ -174,11 +175,12 @@ function askSeen(context: ReplicaContext, to: readonly number[]): Effect[] {
 function respondToAskSeen(args: Arguments): Effect[] {
   const { context } = args;
   const { state, isLearning } = context;
-  return handlePeerMessage(args, 'askSeen', ({ sender, number = 0 }) => {
+  return handlePeerMessage(args, 'askSeen', ({ sender, number }) => {
     const message: Seen = {
       type: 'seen',
       ...senderFields(context),
       seen: state.seen,
+      held: state.held.clock,
       isIgnorant: isLearning,
       number,
     };
@@ -192,14 +194,14 @@ function respondToAskSeen(args: Arguments): Effect[] {
  */
 function handleSeen(args: Arguments): Effect[] {
   const { context } = args;
-  return handlePeerMessage(args, 'seen', ({ sender, seen, isIgnorant, number = context.askSeenNonce }) => {
+  return handlePeerMessage(args, 'seen', ({ sender, seen, held, isIgnorant, number }) => {
     checkClock(context, seen);
     if (!context.isLearning || number !== context.askSeenNonce) return [];
-    context.state.follow(seen);
+    context.state.follow(seen, held);
     if (isIgnorant) context.othersLearning.add(sender);
     if (isIgnorant && !othersOf(context).every((other) => context.othersLearning.has(other))) return [];
     const effects = stopLearning(context);
-    return [...effects, ...persistRedo(context), persist(recoveryRecord(context))];
+    return [...effects, ...persistRedo(context), persist(recoveryRecord(false))];
   });
 }
 

@@ -8,8 +8,7 @@ import { type Arguments, type OnlyContext, persistRedo, trimLog } from './replic
 export const actions = {
   writeStartRecords({ context }: OnlyContext): Effect[] {
     const { startRecords, members, server } = context;
-    // A single member needs no acknowledgements.
-    if (members.size === 1) trimLog(context);
+    trimLog(context);
     return [
       persist(...startRecords),
       // Deletes the records of an earlier origin before new records reuse their keys.

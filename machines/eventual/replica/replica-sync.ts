@@ -1,13 +1,13 @@
-import { type Address, addressOf } from '../../../actors/core/address.ts';
-import { type Effect, send, spawn, stop } from '../../../actors/core/effects.ts';
+import type { Effect } from '../../../actors/core/effects.ts';
 import { checkRun, RunReader } from '../encoding/run.ts';
-import type { SyncGone, SyncNext, SyncRequest } from '../messages.ts';
-import { NO_RANGES, WriteSet } from '../versions/write-set.ts';
+import type { SyncNext, SyncPiece, SyncRequest, SyncSent } from '../messages.ts';
+import { NO_CLOCK } from '../versions/vector-clock.ts';
+import { WriteSet } from '../versions/write-set.ts';
 import {
   type Arguments,
-  becomeComplete,
   checkClock,
   checkRanges,
+  isFetching,
   NONCE_MAX,
   neighboursOf,
   type OnlyContext,
@@ -17,14 +17,15 @@ import {
   reachableFrom,
   senderFields,
   sendReceipt,
+  stopSending,
 } from './replica-context.ts';
 import { handlePeerMessage } from './replica-peers.ts';
-import type { SyncSenderInput } from './sync-sender.ts';
 
 /**
- * Maximum number of requests for one piece before the transfer is abandoned and another neighbour is tried.
+ * A request lists at most this many ranges of each origin. An interrupted transfer can leave one range for each version.
+ * The source sends the versions beyond these ranges again.
  */
-const ATTEMPTS_MAX = 4;
+const REQUEST_RANGES_MAX = 16_384;
 
 /**
  * Actions for anti-entropy (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", 1987).
@@ -33,9 +34,9 @@ const ATTEMPTS_MAX = 4;
  * neighbour sends them in pieces and omits superseded versions. After the last piece, the server holds every
  * write that the neighbour held when the transfer started.
  *
- * A partial server ({@link ReplicaContext.isPartial}) requests all versions from a complete neighbour. If the
- * neighbour holds a write but does not send its version, that version was deleted or overwritten, so the
- * server deletes it too.
+ * If the server lacks a tombstone that the neighbour has removed, the transfer is a *comparison*: the pieces also name
+ * the neighbour's other versions. A write that the neighbour holds but does not name was deleted or overwritten, so the
+ * server removes its version too.
  */
 export const actions = {
   findMissing,
@@ -43,45 +44,44 @@ export const actions = {
   applyPiece,
   ignorePiece,
   retryPieceRequest,
+  requestAnotherCopy,
+  abandonSync,
   endSync,
-  beginSending,
-  resendFirstPiece,
-  forwardNext,
-  replySyncGone,
-  removeSending,
 };
 
 export const guards = {
   /** The piece is the next one of the current transfer. */
-  isExpectedPiece: ({ context: { sync }, event }: Arguments) =>
+  isExpectedPiece: ({ context, event }: Arguments) =>
     event.type === 'syncPiece' &&
-    sync !== undefined &&
-    sync.from === event.sender &&
-    sync.number === event.sync &&
-    sync.piece === event.piece,
-  /** The request belongs to the transfer that this server is already sending to the requester. */
-  isBeingSent: ({ context, event }: Arguments) =>
-    (event.type === 'syncRequest' || event.type === 'syncNext') &&
-    context.sending.get(event.sender) === event.sync,
+    isAwaited(context, event) &&
+    (context.sync!.nonce ?? event.nonce) === event.nonce,
+  /** Links keep their order, so the piece would have arrived before this response. */
+  isPieceLost: ({ context, event }: Arguments) =>
+    event.type === 'syncSent' && isAwaited(context, event) && event.copy >= context.sync!.copy,
   isSyncing: ({ context }: OnlyContext) => context.sync !== undefined,
-  hasWritesToFetch: ({ context }: OnlyContext) =>
-    (completeNeighbour(context) ?? neighbourWithMost(context)) !== undefined,
-  /** The source of the transfer is no longer a neighbour, or does not respond. */
-  isSourceGone: ({ context }: OnlyContext) =>
-    context.sync !== undefined &&
-    (context.sync.attempts >= ATTEMPTS_MAX || !neighboursOf(context).includes(context.sync.from)),
+  hasWritesToFetch: ({ context }: OnlyContext) => neighbourWithMost(context) !== undefined,
+  /**
+   * The source is no longer a neighbour. On a slow link, a piece delays the hellos behind it. So the server gives up
+   * early only if another neighbour can help, and waits twice as long after each transfer that it has abandoned.
+   */
+  isSourceGone: ({ context }: OnlyContext) => {
+    const { sync, abandoned, settings } = context;
+    if (sync === undefined || isFetching(context)) return false;
+    if (sync.waitedMs >= settings.syncIdleMs) return true;
+    return (
+      neighbourWithMost(context) !== undefined && sync.waitedMs >= settings.syncRetryMs * (2 ** abandoned - 1)
+    );
+  },
 };
 
-/**
- * Returns the timeout for a piece request. It doubles with each attempt, but stays below the sender's idle
- * timeout.
- */
+function isAwaited({ sync }: ReplicaContext, message: SyncPiece | SyncSent): boolean {
+  return sync?.from === message.sender && sync.number === message.sync && sync.piece === message.piece;
+}
+
+/** Returns the timeout for a piece request. It doubles with each attempt. */
 export function pieceTimeoutMs({ sync, settings }: ReplicaContext): number {
-  const { syncRetryMs, syncIdleMs } = settings;
-  return Math.min(
-    syncRetryMs * 2 ** Math.max(0, (sync?.attempts ?? 1) - 1),
-    Math.max(syncRetryMs, syncIdleMs / 2),
-  );
+  const { syncRetryMs, retryMsMax } = settings;
+  return Math.max(syncRetryMs, Math.min(syncRetryMs + (sync?.waitedMs ?? 0), retryMsMax));
 }
 
 /**
@@ -90,20 +90,17 @@ export function pieceTimeoutMs({ sync, settings }: ReplicaContext): number {
  */
 function findMissing({ context }: OnlyContext): void {
   const { state, peers, missingBefore, toFetch } = context;
-  const lacking = new WriteSet();
-  for (const server of neighboursOf(context)) {
-    const missing = peers.get(server)?.held.minus(state.held);
-    if (missing !== undefined) lacking.addAll(missing);
-  }
+  const held = new WriteSet();
+  for (const server of neighboursOf(context)) held.addAll(peers.get(server)?.held ?? new WriteSet());
+  const lacking = held.minus(state.held);
   toFetch.addAll(missingBefore);
   context.toFetch = lacking.meet(toFetch);
   context.missingBefore = lacking;
-}
-
-/** Returns a complete neighbour to recover from, if this server is partial. */
-function completeNeighbour(context: ReplicaContext): number | undefined {
-  if (!context.isPartial) return undefined;
-  return neighboursOf(context).find((server) => context.peers.get(server)?.isComplete);
+  // No transfer will complete the versions of an interrupted one if its source is gone. They must still spread.
+  const hasAnswer = neighboursOf(context).some((server) => peers.get(server)?.hasAnswered);
+  if (isFetching(context) || !hasAnswer) return;
+  state.holdAppliedExcept(held);
+  if (lacking.isEmpty) state.endCatchUp();
 }
 
 /** Returns the neighbour that holds the most writes that this server must fetch. */
@@ -122,36 +119,41 @@ function neighbourWithMost(context: ReplicaContext): number | undefined {
 }
 
 function beginSync({ context }: OnlyContext): Effect[] {
-  const complete = completeNeighbour(context);
-  const from = complete ?? neighbourWithMost(context);
-  if (from === undefined) return [];
   context.sync = {
-    from,
+    from: neighbourWithMost(context)!,
     number: context.random.integer(1, NONCE_MAX),
-    isFull: complete !== undefined,
+    nonce: undefined,
     piece: 0,
-    attempts: 0,
-    received: new WriteSet(),
+    copy: 0,
+    waitedMs: 0,
+    named: new WriteSet(),
   };
   return requestPiece(context);
 }
 
 function requestPiece(context: ReplicaContext): Effect[] {
-  const { sync, state } = context;
-  if (sync === undefined) return [];
-  sync.attempts += 1;
-  const { from, number, piece, isFull } = sync;
-  const held = isFull ? NO_RANGES : state.held.ranges;
+  const { from, number, nonce, piece, copy } = context.sync!;
+  const fields = { ...senderFields(context), sync: number, copy };
   const message: SyncRequest | SyncNext =
-    piece === 0
-      ? { type: 'syncRequest', ...senderFields(context), sync: number, held }
-      : { type: 'syncNext', ...senderFields(context), sync: number, piece };
+    nonce === undefined
+      ? { type: 'syncRequest', ...fields, applied: context.state.applied.firstRanges(REQUEST_RANGES_MAX) }
+      : { type: 'syncNext', ...fields, nonce, piece };
   // The request waits until the earlier pieces are on disk, so the disk paces the transfer.
   return [...persistRedo(context), ...post(context, [from], message)];
 }
 
+/** Repeats the request. The source sends the piece only if it has not sent this copy yet. */
 function retryPieceRequest({ context }: OnlyContext): Effect[] {
+  context.sync!.waitedMs += pieceTimeoutMs(context);
   return requestPiece(context);
+}
+
+function requestAnotherCopy(args: Arguments): Effect[] {
+  const { context } = args;
+  return handlePeerMessage(args, 'syncSent', ({ copy }) => {
+    context.sync!.copy = copy + 1;
+    return requestPiece(context);
+  });
 }
 
 /** Only validates the message and records its members. */
@@ -162,39 +164,42 @@ function ignorePiece(args: Arguments): Effect[] {
 /** Applies the expected piece. Requests the next one, or completes the transfer after the last. */
 function applyPiece(args: Arguments): Effect[] {
   const { context } = args;
-  return handlePeerMessage(args, 'syncPiece', ({ run, end }) => {
+  return handlePeerMessage(args, 'syncPiece', ({ nonce, run, kept, end }) => {
     const { state, members } = context;
     const sync = context.sync!;
     checkRun(run, (server) => members.has(server));
     if (end !== undefined) {
       checkRanges(context, end.held);
       checkClock(context, end.seen);
+      checkClock(context, end.floor ?? NO_CLOCK);
     }
     if (run.byteLength > 0) state.applyVersions(run);
-    noteReceived(run, sync.received);
+    for (const version = new RunReader(run); version.next(); )
+      sync.named.add(version.origin, version.counter);
+    sync.named.addRanges(kept);
+    sync.nonce = nonce;
     sync.piece += 1;
-    sync.attempts = 0;
+    sync.copy = 0;
+    sync.waitedMs = 0;
     if (end === undefined) return requestPiece(context);
-    state.completeSync(end.held, end.seen, sync.received, end.isPartial, sync.isFull);
-    const effects = sync.isFull && end.isPartial !== true ? becomeComplete(context) : [];
+    const hasRemoved = state.completeSync(end, sync.named);
+    // An outgoing transfer may have listed a version that is now gone without a successor.
+    const stopped = hasRemoved ? [...context.sending.keys()].flatMap((to) => stopSending(context, to)) : [];
     const fetched = context.toFetch.meet(state.held).ranges;
+    context.abandoned = 0;
     endCurrentSync(context);
     // Servers that are reached through this one may also lack the fetched writes.
-    return [...effects, ...sendReceipt(context, reachableFrom(context), { fetched })];
+    return [...stopped, ...sendReceipt(context, reachableFrom(context), { fetched })];
   });
 }
 
-function noteReceived(run: Uint8Array, received: WriteSet): void {
-  const version = new RunReader(run);
-  while (version.next()) received.add(version.origin, version.counter);
+function abandonSync({ context }: OnlyContext): void {
+  context.abandoned += 1;
+  endCurrentSync(context);
 }
 
 function endSync(args: Arguments): Effect[] {
   const { context } = args;
-  if (args.event.type !== 'syncGone') {
-    endCurrentSync(context);
-    return [];
-  }
   return handlePeerMessage(args, 'syncGone', ({ sender, sync: number }) => {
     const { sync } = context;
     if (sync?.from === sender && sync.number === number) endCurrentSync(context);
@@ -202,75 +207,9 @@ function endSync(args: Arguments): Effect[] {
   });
 }
 
-/**
- * Ends the transfer. Writes that the source was expected to have are not requested again before the next
- * `findMissing`, and a full transfer is not requested again before the source's next receipt.
- */
+/** Ends the transfer. Writes that the source was expected to have are not requested again before the next `findMissing`. */
 function endCurrentSync(context: ReplicaContext): void {
-  const { sync, toFetch, peers, state, isPartial } = context;
+  const { sync, toFetch, peers, state } = context;
   context.sync = undefined;
-  const peer = sync === undefined ? undefined : peers.get(sync.from);
-  if (peer !== undefined && sync?.isFull === true && isPartial) peer.isComplete = false;
-  context.toFetch = toFetch.minus(state.held).minus(peer?.held ?? new WriteSet());
-}
-
-function beginSending(args: Arguments): Effect[] {
-  const { context } = args;
-  return handlePeerMessage(args, 'syncRequest', ({ sender, sync, held }) => {
-    const { state, server, settings, sending } = context;
-    const theirs = new WriteSet(held);
-    const input: SyncSenderInput = {
-      server,
-      to: sender,
-      sync,
-      state,
-      theirs,
-      list: state.versions.index.notIn(theirs),
-      held: state.held.ranges,
-      seen: state.seen,
-      isPartial: context.isPartial,
-      members: () => [...context.members],
-      pieceBytesMax: settings.pieceBytesMax,
-      idleMs: settings.syncIdleMs,
-    };
-    sending.set(sender, sync);
-    return [stop('syncSender', String(sender)), spawn('syncSender', String(sender), input)];
-  });
-}
-
-/** Responds to a duplicate request, which means that the first piece may have been lost. */
-function resendFirstPiece(args: Arguments): Effect[] {
-  const { context } = args;
-  return handlePeerMessage(args, 'syncRequest', ({ sender, sync }) => [
-    forwardToSender(context, sender, { type: 'syncNext', ...senderFields(context), sync, piece: 0 }),
-  ]);
-}
-
-function forwardNext(args: Arguments): Effect[] {
-  return handlePeerMessage(args, 'syncNext', (message) => [
-    forwardToSender(args.context, message.sender, message),
-  ]);
-}
-
-function replySyncGone(args: Arguments): Effect[] {
-  const { context } = args;
-  return handlePeerMessage(args, 'syncNext', ({ sender, sync }) => {
-    const gone: SyncGone = { type: 'syncGone', ...senderFields(context), sync };
-    return post(context, [sender], gone, 'early');
-  });
-}
-
-function removeSending({ context, event }: Arguments): void {
-  if (event.type !== 'done') return;
-  for (const server of context.sending.keys()) {
-    if (senderOf(context, server) === event.from) context.sending.delete(server);
-  }
-}
-
-function forwardToSender(context: ReplicaContext, server: number, message: SyncNext): Effect {
-  return send(senderOf(context, server), message);
-}
-
-function senderOf({ server }: ReplicaContext, to: number): Address {
-  return addressOf(String(server), 'syncSender', String(to));
+  context.toFetch = toFetch.minus(state.held).minus(peers.get(sync!.from)?.held ?? new WriteSet());
 }

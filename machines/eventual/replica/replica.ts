@@ -11,9 +11,10 @@ import {
 } from './replica-context.ts';
 import * as exchange from './replica-exchange.ts';
 import * as peers from './replica-peers.ts';
-import * as stability from './replica-stability.ts';
+import * as serving from './replica-serving.ts';
 import * as storage from './replica-storage.ts';
 import * as syncing from './replica-sync.ts';
+import * as tombstones from './replica-tombstones.ts';
 
 /**
  * The statechart of a server of the eventually consistent store. The replica accepts every write, even while
@@ -25,7 +26,8 @@ export const replica: Statechart<ReplicaContext, ReplicaEvent, ReplicaInput> = s
   guards: {
     ...clients.guards,
     ...exchange.guards,
-    ...stability.guards,
+    ...serving.guards,
+    ...tombstones.guards,
     ...syncing.guards,
     ...storage.guards,
   },
@@ -33,7 +35,8 @@ export const replica: Statechart<ReplicaContext, ReplicaEvent, ReplicaInput> = s
     ...clients.actions,
     ...exchange.actions,
     ...peers.actions,
-    ...stability.actions,
+    ...serving.actions,
+    ...tombstones.actions,
     ...syncing.actions,
     ...storage.actions,
   },
@@ -119,7 +122,7 @@ export const replica: Statechart<ReplicaContext, ReplicaEvent, ReplicaInput> = s
       },
     },
     /**
-     * Accepts each client write once and in order, and appends it to the write log. Probes the other members
+     * Accepts each client write once and in order, and appends it to the write log. Probes the reachable servers
      * until all have acknowledged it.
      */
     log: {
@@ -156,36 +159,44 @@ export const replica: Statechart<ReplicaContext, ReplicaEvent, ReplicaInput> = s
           always: { guard: not('isSyncing'), target: 'idle' },
           after: {
             syncRetryMs: [
-              { guard: 'isSourceGone', target: 'idle', actions: 'endSync' },
+              { guard: 'isSourceGone', target: 'idle', actions: 'abandonSync' },
               { target: 'fetching', reenter: true, actions: 'retryPieceRequest' },
             ],
           },
           on: {
             syncPiece: [
               { guard: 'isExpectedPiece', target: 'fetching', reenter: true, actions: 'applyPiece' },
-              { target: 'fetching', reenter: true, actions: 'ignorePiece' },
+              { actions: 'ignorePiece' },
             ],
+            syncSent: {
+              guard: 'isPieceLost',
+              target: 'fetching',
+              reenter: true,
+              actions: 'requestAnotherCopy',
+            },
             syncGone: { actions: 'endSync' },
           },
         },
       },
       on: {
-        syncRequest: [{ guard: 'isBeingSent', actions: 'resendFirstPiece' }, { actions: 'beginSending' }],
+        syncRequest: [{ guard: 'isBeingSent', actions: 'askForFirstPiece' }, { actions: 'beginSending' }],
         syncNext: [{ guard: 'isBeingSent', actions: 'forwardNext' }, { actions: 'replySyncGone' }],
-        done: { actions: 'removeSending' },
       },
     },
-    /** Collects tombstones that all members hold. */
-    stability: {
-      initial: 'idle',
+    /** Removes tombstones. */
+    tombstones: {
+      initial: 'none',
       states: {
-        idle: { always: { guard: 'needsStability', target: 'asking' } },
-        asking: {
-          always: { guard: not('needsStability'), target: 'idle' },
-          after: { collectMs: { target: 'asking', reenter: true, actions: 'checkStability' } },
+        none: { always: { guard: 'hasTombstones', target: 'collecting' } },
+        collecting: {
+          always: [
+            { guard: not('hasTombstones'), target: 'none' },
+            { guard: 'hasTooManyTombstones', target: 'collecting', reenter: true, actions: 'collectAll' },
+          ],
+          after: { collectMs: { target: 'collecting', reenter: true, actions: 'collectShared' } },
         },
       },
     },
   },
-  on: { status: { actions: 'reportStatus' } },
+  on: { status: { actions: 'reportStatus' }, ping: { actions: 'answerPing' } },
 });

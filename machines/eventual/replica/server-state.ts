@@ -1,19 +1,30 @@
+import { estimateBytes } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
 import { WritePace } from '../../shared/write-pace.ts';
 import { skipContents } from '../encoding/operations.ts';
 import { RunReader, RunWriter } from '../encoding/run.ts';
 import { VarintReader } from '../encoding/varint.ts';
-import { type Context, contextOfWrite, NO_CONTEXT } from '../versions/causality.ts';
+import type { SyncEnd } from '../messages.ts';
+import { type Context, isCollectable, limitedContext, NO_CONTEXT } from '../versions/causality.ts';
 import type { Origin } from '../versions/origin.ts';
-import type { Session } from '../versions/session.ts';
-import { covers, mergeClocks, NO_CLOCK, type VectorClock, withCounter } from '../versions/vector-clock.ts';
+import { PAST_RANGES_MAX, type Session } from '../versions/session.ts';
+import {
+  counterOf,
+  covers,
+  mergeClocks,
+  NO_CLOCK,
+  type VectorClock,
+  withCounter,
+  withoutOrigin,
+} from '../versions/vector-clock.ts';
 import { VersionStore } from '../versions/version-store.ts';
 import { NO_RANGES, type Ranges, WriteSet } from '../versions/write-set.ts';
 import {
   corrupt,
   deleteLogRecord,
   deleteRedoRecord,
+  hasLostStore,
   logRecord,
   type Redo,
   type ServerRecords,
@@ -30,8 +41,6 @@ export interface ServerStateOptions {
   readonly origin: Origin;
   readonly records: ServerRecords;
   readonly store: JournalView;
-  /** Whether the store is stale, so that its versions may have been deleted since it was written. */
-  readonly isStoreOutdated?: boolean;
   readonly writeLogBytesMax: number;
   /** A run of local writes is closed when it reaches this size in bytes. */
   readonly runBytesMax: number;
@@ -45,12 +54,12 @@ export interface ServerStateOptions {
  */
 export class ServerState {
   readonly origin: Origin;
+  /** The writes that this server has applied, or whose successors it has. The others compare their writes with this set. */
   readonly held: WriteSet;
-  /**
-   * Writes whose versions came from a stale store or an unfinished transfer, so the writes that supersede
-   * them may be missing. They do not count as held until {@link completeSync}.
-   */
-  #unconfirmed = new WriteSet();
+  /** The held writes, and those of unfinished transfers. These have too many gaps to be worth a place in every receipt. */
+  readonly applied: WriteSet;
+  /** All members have acknowledged the local writes up to this counter. */
+  acknowledged: number;
   readonly versions: VersionStore;
   readonly log: WriteLog;
   readonly pace = new WritePace();
@@ -60,6 +69,17 @@ export class ServerState {
    * That makes the order transitive: a clock that covers a write also covers all predecessors of that write.
    */
   #seen: VectorClock;
+  /** Covers every tombstone that this server has removed, or that a comparison has replaced. `held` covers the floor. */
+  #floor: VectorClock;
+  /**
+   * The part of the floor that may be concurrent with a stored put. Such a tombstone may have removed a put that would
+   * win, so a session that reads any value depends on it.
+   */
+  #contested: VectorClock;
+  /** What another server held when this one started without data, until {@link endCatchUp}. */
+  #toCatchUp: VectorClock = NO_CLOCK;
+  /** The writes of other servers that {@link takeRedo} has not returned yet. */
+  #unjournaled = new WriteSet();
   #counter: number;
   readonly #journal: ServerJournal;
   #isDirty: boolean;
@@ -81,39 +101,54 @@ export class ServerState {
     const { origin, records, store } = options;
     this.origin = origin;
     this.#runBytesMax = options.runBytesMax;
-    const stored = new WriteSet(records.stored?.held);
-    this.held = options.isStoreOutdated === true ? new WriteSet() : stored;
-    this.#seen = records.stored?.seen ?? NO_CLOCK;
+    const { stored } = records;
+    this.held = new WriteSet(stored?.held);
+    this.applied = new WriteSet(stored?.held);
+    this.applied.addRanges(stored?.unsure ?? NO_RANGES);
+    this.#seen = stored?.seen ?? NO_CLOCK;
+    this.#floor = stored?.floor ?? NO_CLOCK;
+    this.#contested = stored?.contested ?? NO_CLOCK;
     this.versions = new VersionStore(store, options.cacheBytesMax);
-    const { origins, counters } = this.versions.index.notIn(stored);
-    for (const [index, dotOrigin] of origins.entries()) this.#unconfirmed.add(dotOrigin, counters[index]!);
-    this.#unconfirmed.addRanges(records.stored?.unsure ?? NO_RANGES);
-    if (options.isStoreOutdated === true) this.#unconfirmed.addAll(stored);
+    // Legacy records do not list the writes of unfinished transfers.
+    const { origins, counters } = this.versions.index.notIn(this.applied);
+    for (const [index, dotOrigin] of origins.entries()) this.applied.add(dotOrigin, counters[index]!);
     this.log = new WriteLog(options.writeLogBytesMax);
-    this.#written = Math.max(records.written, records.stored?.written ?? 0);
+    this.#written = Math.max(records.written, stored?.written ?? 0);
     this.#isDirty = records.log.length + records.redo.length > 0;
     const isSameOrigin = records.origin === undefined || records.origin === origin;
     this.#journal = new ServerJournal(records, isSameOrigin);
     if (isSameOrigin) {
       for (const { first, run } of records.log) this.#replayLog(first, run);
-      for (const { number, parts } of records.redo) this.#replayRedo(number, parts);
+      for (const { number, parts } of records.redo)
+        orCorrupt(`redo ${number}`, () => {
+          for (const part of parts) this.#redo(part);
+        });
     } else {
       this.#carryOver(records);
     }
     this.#counter = this.held.upTo(origin);
-    this.#unconfirmed = this.#unconfirmed.minus(this.held);
+    // A legacy journal keeps exactly the writes that are not acknowledged.
+    const acknowledged = stored?.acknowledged ?? (records.log[0]?.first ?? this.#counter + 1) - 1;
+    this.acknowledged = (stored?.origin ?? origin) === origin ? Math.min(acknowledged, this.#counter) : 0;
   }
 
   get [PRIVATE_STATE](): unknown {
     return [
-      [this.#unconfirmed, this.#seen, this.#counter, this.#isDirty],
+      [
+        this.#seen,
+        this.#floor,
+        this.#contested,
+        this.#toCatchUp,
+        this.#unjournaled,
+        this.#counter,
+        this.#isDirty,
+      ],
       [this.#journal, this.#written, this.#flushing],
     ];
   }
 
-  /** Whether the server has versions that may have been superseded or deleted elsewhere. */
-  get isUncertain(): boolean {
-    return !this.#unconfirmed.isEmpty;
+  get floor(): VectorClock {
+    return this.#floor;
   }
 
   /** The clock that local writes are ordered after. */
@@ -146,7 +181,7 @@ export class ServerState {
 
   /**
    * Applies client writes in order. The caller must have validated their encoded operations. Returns the runs
-   * to persist and send, and each client's session after its writes.
+   * to persist and send, and for each client a session that covers its writes.
    */
   write(writes: readonly { readonly operations: Uint8Array; readonly session: Session }[]): {
     readonly runs: readonly LoggedRun[];
@@ -154,35 +189,77 @@ export class ServerState {
   } {
     const runs: LoggedRun[] = [];
     const closeRun = () => {
-      const last = this.#counter;
-      const first = last - this.#writer.count + 1;
-      runs.push({ first, last, run: this.#writer.take() });
+      if (this.#writer.count === 0) return;
+      const logged = {
+        first: this.#counter - this.#writer.count + 1,
+        last: this.#counter,
+        run: this.#writer.take(),
+      };
+      this.#apply(logged.run, true);
+      this.log.add(logged);
+      this.#journal.noteLog(logged);
+      runs.push(logged);
     };
     let context = NO_CONTEXT;
     const sessions = writes.map(({ operations, session }) => {
       if (operations.byteLength === 0) return session;
-      context = this.#contextOf(session, context);
       this.#seen = mergeClocks(this.#seen, session.order);
+      const order = withoutOrigin(this.#seen, this.origin);
+      const isLimited = this.#isLimited(session, order);
+      // A limit must cover what the key's earlier versions supersede, and those may still be in the writer.
+      if (isLimited && context.limit.length === 0) closeRun();
+      if (!isLimited) context = reuse(context, { order, limit: NO_CLOCK });
+      const held = isLimited ? this.held.clock : NO_CLOCK;
+      const first = this.#counter + 1;
       const reader = new VarintReader(operations);
       while (reader.hasMore) {
         const start = reader.position;
-        reader.skip(reader.next());
+        const keyStart = reader.skip(reader.next());
+        if (isLimited) {
+          const siblings = this.versions.siblingsOf(
+            reader.bytes.toString(undefined, keyStart, reader.position),
+          );
+          context = reuse(context, limitedContext(this.origin, order, held, siblings));
+        }
         skipContents(reader);
         this.#counter += 1;
         this.#writer.add(this.origin, this.#counter, context, reader.bytes, start, reader.position);
         if (this.#writer.size >= this.#runBytesMax) closeRun();
       }
       this.#seen = withCounter(this.#seen, this.origin, this.#counter);
-      return { order: this.#seen, past: withCounter(session.past, this.origin, this.#counter) };
+      return { order: this.#seen, past: [[this.origin, first, this.#counter]] };
     });
-    if (this.#writer.count > 0) closeRun();
-    for (const logged of runs) {
-      this.#apply(logged.run, true);
-      this.log.add(logged);
-      this.#journal.noteLog(logged);
-    }
+    closeRun();
     this.#isDirty ||= runs.length > 0;
     return { runs, sessions };
+  }
+
+  /**
+   * Reads keys for a session, until their values exceed `bytesMax`. Returns at least one value, and the session after
+   * the reads. `isJournaled` is false if the session depends on writes that {@link takeRedo} has not returned yet.
+   */
+  read(
+    keys: readonly string[],
+    before: Ranges,
+    bytesMax: number,
+  ): { readonly values: readonly unknown[]; readonly session: Session; readonly isJournaled: boolean } {
+    const values: unknown[] = [];
+    const past = new WriteSet(before);
+    let order = NO_CLOCK;
+    let bytes = 0;
+    for (const key of keys) {
+      const shown = this.versions.read(key);
+      bytes += estimateBytes(shown.value);
+      if (bytes > bytesMax && values.length > 0) break;
+      values.push(shown.value);
+      order = mergeClocks(order, shown.order);
+      for (const { origin, counter } of shown.dependencies) past.add(origin, counter);
+    }
+    // Any of the removed tombstones may be the reason why a key has no value.
+    past.addClock(values.includes(undefined) ? this.#floor : this.#contested);
+    past.fillGaps(PAST_RANGES_MAX, this.applied);
+    const isJournaled = this.#unjournaled.isEmpty || this.#unjournaled.meet(past).isEmpty;
+    return { values, session: { order, past: past.ranges }, isJournaled };
   }
 
   /** Returns the journal records for runs of local writes. */
@@ -195,75 +272,78 @@ export class ServerState {
    * `checkRun`.
    */
   applyEntries(run: Uint8Array): void {
-    this.#apply(run, true);
-    this.#addRedo(['entries', run]);
+    this.#change(['entries', run]);
   }
 
   /** Applies versions from a transfer. They do not count as held until the transfer completes. */
   applyVersions(run: Uint8Array): void {
-    this.#apply(run, false);
-    this.#addRedo(['versions', run]);
+    this.#change(['versions', run]);
   }
 
   /**
-   * Completes a transfer, after which this server holds every write that the source held.
+   * Completes a transfer, after which this server holds every write that the source held. Returns whether it has
+   * deleted any version.
    *
-   * If the source held a write but did not send its version, the version was superseded or deleted there. It
-   * is deleted here too, unless this server already held the write. Unconfirmed versions that the source did
-   * not hold count as held from now on.
-   *
-   * @param ranges The writes that the source held.
-   * @param seen The source's `seen` clock.
-   * @param received The writes whose versions the source sent.
-   * @param isPartial The source may not know of all deletions, so unconfirmed versions stay unconfirmed.
-   * @param isFull The source sent all its versions, so versions that this server holds are compared too.
+   * @param named The writes whose versions the source has sent or named. In a comparison, the source's other writes
+   * were superseded or deleted there.
    */
-  completeSync(
-    ranges: Ranges,
-    seen: VectorClock,
-    received: WriteSet,
-    isPartial = false,
-    isFull = false,
-  ): void {
-    const theirs = new WriteSet(ranges);
+  completeSync({ held, seen, floor }: SyncEnd, named: WriteSet): boolean {
     const dropped = new WriteSet();
-    const { origins, counters } = this.versions.index.notIn(isFull ? new WriteSet() : this.held);
-    for (const [index, origin] of origins.entries()) {
-      const counter = counters[index]!;
-      if (theirs.has(origin, counter) && !received.has(origin, counter)) dropped.add(origin, counter);
+    if (floor !== undefined) {
+      const theirs = new WriteSet(held);
+      const { origins, counters } = this.versions.index.notIn(named);
+      for (const [index, origin] of origins.entries())
+        if (theirs.has(origin, counters[index]!)) dropped.add(origin, counters[index]!);
     }
-    if (!isPartial) theirs.addAll(this.#unconfirmed);
-    this.#markHeld(theirs.ranges, seen, dropped.ranges);
-    this.#addRedo(['held', theirs.ranges, seen, dropped.ranges]);
+    this.endCatchUp();
+    this.#change(['held', held, seen, dropped.ranges, floor ?? NO_CLOCK]);
+    return !dropped.isEmpty;
+  }
+
+  /** Counts the writes of unfinished transfers as held, except those that a later transfer can complete. */
+  holdAppliedExcept(available: WriteSet): void {
+    const rest = this.applied.minus(this.held).minus(available);
+    if (!rest.isEmpty) this.#change(['held', rest.ranges, NO_CLOCK, NO_RANGES, NO_CLOCK]);
   }
 
   /**
-   * Counts all unconfirmed versions as held. Call this only if no server has more data, so that nothing can
-   * have superseded them.
+   * Orders all future local writes after `seen`. Until this server has fetched `held`, its writes also supersede the
+   * versions that it lacks.
    */
-  confirmAll(): void {
-    if (!this.isUncertain) return;
-    const { ranges } = this.#unconfirmed;
-    this.#markHeld(ranges, NO_CLOCK, NO_RANGES);
-    this.#addRedo(['held', ranges, NO_CLOCK, NO_RANGES]);
+  follow(seen: VectorClock, held: VectorClock): void {
+    this.#toCatchUp = mergeClocks(this.#toCatchUp, held);
+    this.#change(['held', NO_RANGES, seen, NO_RANGES, NO_CLOCK]);
   }
 
-  /** Orders all future local writes after `seen`. */
-  follow(seen: VectorClock): void {
-    this.#markHeld(NO_RANGES, seen, NO_RANGES);
-    this.#addRedo(['held', NO_RANGES, seen, NO_RANGES]);
+  /** Notes that this server has fetched what it can, even if that is less than {@link follow} has announced. */
+  endCatchUp(): void {
+    this.#toCatchUp = NO_CLOCK;
   }
 
   /** Returns the journal records for the changes received from other servers since the last call. */
   takeRedo(): JournalWrite[] {
+    this.#unjournaled = new WriteSet();
     return this.#journal.takeRedo();
   }
 
-  /** Removes the tombstones that `stable` covers, and returns their count. */
-  collect(stable: VectorClock): number {
-    const collected = this.versions.collect(stable);
-    this.#isDirty ||= collected > 0;
-    return collected;
+  /**
+   * Removes the tombstones that `upTo` covers. Returns the number of tombstones that a higher clock would not remove
+   * either, because their key `isPinned` or they supersede a write that this server lacks.
+   */
+  collect(upTo: VectorClock, isPinned: (key: string) => boolean): number {
+    let uncollectable = 0;
+    for (const tombstone of this.versions.eachTombstone()) {
+      const { origin, counter, key, superseded } = tombstone;
+      if (!isCollectable(tombstone, superseded, this.held) || isPinned(key)) {
+        uncollectable += 1;
+      } else if (counter <= counterOf(upTo, origin)) {
+        this.versions.drop(origin, counter);
+        this.#floor = withCounter(this.#floor, origin, counter);
+        if (this.versions.hasValue(key)) this.#contested = withCounter(this.#contested, origin, counter);
+        this.#isDirty = true;
+      }
+    }
+    return uncollectable;
   }
 
   /** Starts a store transaction with all unwritten changes. */
@@ -275,8 +355,11 @@ export class ServerState {
       held: this.held.ranges,
       seen: this.#seen,
       origin: this.origin,
-      unsure: this.#unconfirmed.ranges,
+      unsure: this.applied.minus(this.held).ranges,
       written,
+      floor: this.#floor,
+      contested: this.#contested,
+      acknowledged: this.acknowledged,
     });
     this.#flushing.push({ transaction, written, counter: this.#counter, redo: this.#journal.lastRedo });
     this.#isDirty = false;
@@ -303,17 +386,30 @@ export class ServerState {
     const flushed = this.#flushing.shift();
     if (flushed === undefined) return [];
     this.versions.records.persisted(flushed.transaction);
-    const firstKept = Math.min(this.log.first ?? Number.POSITIVE_INFINITY, flushed.counter + 1);
     return [
       selfRecord(this.origin, true, flushed.written),
-      ...this.#journal.deleteBefore(flushed.redo, firstKept),
+      ...this.#journal.deleteBefore(flushed.redo, flushed.counter + 1),
     ];
   }
 
-  #markHeld(held: Ranges, seen: VectorClock, dropped: Ranges): void {
-    this.held.addRanges(held);
-    if (this.isUncertain) this.#unconfirmed = this.#unconfirmed.minus(this.held);
+  /** Applies a change from other servers, and queues it for the journal. */
+  #change(part: Redo): void {
+    this.#redo(part, this.#unjournaled);
+    this.#journal.addRedo(part);
+    this.#isDirty = true;
+  }
+
+  /** Applies a change from other servers, and adds its writes to `changed`. */
+  #redo(part: Redo, changed?: WriteSet): void {
+    if (part[0] !== 'held') {
+      this.#apply(part[1], part[0] === 'entries', changed);
+      return;
+    }
+    const [, held, seen, dropped, floor] = part;
+    for (const writes of [this.held, this.applied, changed]) writes?.addRanges(held);
     this.#seen = mergeClocks(this.#seen, seen);
+    this.#floor = mergeClocks(this.#floor, floor);
+    this.#contested = mergeClocks(this.#contested, floor);
     for (const [origin, ...bounds] of dropped) {
       for (let at = 0; at < bounds.length; at += 2)
         for (let counter = bounds[at]!; counter <= bounds[at + 1]!; counter++)
@@ -321,36 +417,35 @@ export class ServerState {
     }
   }
 
-  #addRedo(part: Redo): void {
-    this.#journal.addRedo(part);
-    this.#isDirty = true;
-  }
-
   /**
-   * Returns the context for a session's next write. Reuses `last` if it is equal, because versions that share
-   * a context object are encoded fastest.
+   * Returns whether a session's next write needs a {@link limitedContext}. A write must supersede the versions that this
+   * server lacks only if its session may know them, or if this server has just started without data.
    */
-  #contextOf(session: Session, last: Context): Context {
-    const next = contextOfWrite(session, this.origin, this.#seen);
-    return isSame(next.order, last.order) && isSame(next.past, last.past) ? last : next;
+  #isLimited({ past }: Session, order: VectorClock): boolean {
+    if (this.held.covers(order) || !this.held.covers(this.#toCatchUp)) return false;
+    return this.applied.includesRanges(past);
   }
 
-  #apply(run: Uint8Array, isHeld: boolean): void {
+  #apply(run: Uint8Array, isHeld: boolean, changed?: WriteSet): void {
     this.versions.prefetch(run);
     const version = new RunReader(run);
     let context: Context | undefined;
+    let followsFloor = true;
     let origin: Origin = -1;
     let from = 0;
     let to = -1;
     const recordRange = () => {
       if (to < from) return;
       this.#seen = withCounter(this.#seen, origin, to);
-      (isHeld ? this.held : this.#unconfirmed).add(origin, from, to);
+      this.applied.add(origin, from, to);
+      changed?.add(origin, from, to);
+      if (isHeld) this.held.add(origin, from, to);
     };
     while (version.next()) {
       if (version.context !== context) {
         context = version.context;
         this.#seen = mergeClocks(this.#seen, context.order);
+        followsFloor = covers(context.order, withoutOrigin(this.#floor, version.origin));
       }
       if (version.origin !== origin || version.counter !== to + 1) {
         recordRange();
@@ -358,57 +453,41 @@ export class ServerState {
         from = version.counter;
       }
       to = version.counter;
-      // Skip a write that is already held: its version is stored, was superseded, or was a tombstone that has
-      // been collected.
-      if (!this.held.has(origin, to)) this.versions.apply(version);
+      // The version of an applied write is stored, was superseded, or was a tombstone that has been removed.
+      if (this.applied.has(origin, to)) continue;
+      this.versions.apply(version);
+      if (!followsFloor && !version.isTombstone) this.#contested = this.#floor;
     }
     recordRange();
   }
 
   #replayLog(first: number, run: Uint8Array): void {
     let last = first - 1;
-    let origin: Origin = -1;
     orCorrupt(`log ${first}`, () => {
-      const version = new RunReader(run);
-      while (version.next()) {
-        last = version.counter;
-        origin = version.origin;
-      }
+      for (const version = new RunReader(run); version.next(); ) last = version.counter;
       this.#apply(run, true);
     });
     this.#journal.noteLog({ first, last });
-    // Writes of an earlier incarnation stay out of the write log. They spread by anti-entropy.
-    if (origin === this.origin) this.log.add({ first, last, run });
   }
 
   /**
-   * Reapplies the journal's versions after the store was lost and the origin changed, before new records
-   * reuse their keys. The versions do not count as held, because the lost store may have had versions that
-   * superseded them.
+   * Journals all changes again after the origin has changed, before new records reuse their keys. If the store was lost,
+   * the end of a transfer no longer counts, because the store may have had the versions of that transfer.
    */
-  #carryOver({ log, redo }: ServerRecords): void {
-    for (const { first, run } of log) {
-      orCorrupt(`log ${first}`, () => this.applyVersions(run));
+  #carryOver(records: ServerRecords): void {
+    for (const { first, run } of records.log) {
+      orCorrupt(`log ${first}`, () => this.applyEntries(run));
       this.#journal.replace(deleteLogRecord(first));
     }
-    for (const { number, parts } of redo) {
+    for (const { number, parts } of records.redo) {
       orCorrupt(`redo ${number}`, () => {
         for (const part of parts) {
-          if (part[0] === 'held') this.follow(part[2]);
-          else this.applyVersions(part[1]);
+          if (part[0] === 'held' && hasLostStore(records)) this.follow(part[2], NO_CLOCK);
+          else this.#change(part);
         }
       });
       this.#journal.replace(deleteRedoRecord(number));
     }
-  }
-
-  #replayRedo(number: number, parts: readonly Redo[]): void {
-    orCorrupt(`redo ${number}`, () => {
-      for (const part of parts) {
-        if (part[0] === 'held') this.#markHeld(part[1], part[2], part[3]);
-        else this.#apply(part[1], part[0] === 'entries');
-      }
-    });
   }
 }
 
@@ -422,6 +501,11 @@ function orCorrupt(record: string, read: () => void): void {
   } catch (cause) {
     throw corrupt(record, cause);
   }
+}
+
+/** Returns `last` if it equals `next`, because versions that share a context object are encoded fastest. */
+function reuse(last: Context, next: Context): Context {
+  return isSame(next.order, last.order) && isSame(next.limit, last.limit) ? last : next;
 }
 
 function isSame(a: VectorClock, b: VectorClock): boolean {

@@ -1,38 +1,47 @@
 import type { Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
-import { assertEvent, setup } from '../../../actors/xstate/library.ts';
+import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { RunWriter } from '../encoding/run.ts';
-import { type Post, type Receipt, routerOf, type SyncNext, type SyncPiece } from '../messages.ts';
+import {
+  type Post,
+  routerOf,
+  type SyncEnd,
+  type SyncNext,
+  type SyncPiece,
+  type SyncSent,
+} from '../messages.ts';
 import type { DotList } from '../versions/dot-index.ts';
-import type { VectorClock } from '../versions/vector-clock.ts';
-import type { Ranges, WriteSet } from '../versions/write-set.ts';
+import { WriteSet } from '../versions/write-set.ts';
 import type { ServerState } from './server-state.ts';
+
+/** The most bytes that one range of `kept` usually takes in a message. */
+const RANGE_BYTES = 10;
 
 export interface SyncSenderInput {
   readonly server: number;
   /** The receiving server. `sync` is the number that it chose for the transfer. */
   readonly to: number;
   readonly sync: number;
+  readonly nonce: number;
   readonly state: ServerState;
-  /** The writes that the receiver held when it sent the request. */
+  /** The writes that the receiver had applied when it sent the request. */
   readonly theirs: WriteSet;
-  /** The versions that the receiver lacked. */
+  /** The versions that the receiver lacked or, for a comparison, all versions. */
   readonly list: DotList;
-  /** The writes that this server held when the request arrived. `seen` is its clock at that time. */
-  readonly held: Ranges;
-  readonly seen: VectorClock;
-  /** Whether this server was partial itself ({@link Receipt}). */
-  readonly isPartial: boolean;
+  /** This server's state when the request arrived. */
+  readonly end: SyncEnd;
   readonly members: () => readonly number[];
   readonly pieceBytesMax: number;
-  /** The actor stops after this long without a request. */
-  readonly idleMs: number;
 }
 
 interface SyncSenderContext extends SyncSenderInput {
-  /** The index in `list` at which each piece starts. The last element belongs to the next unsent piece. */
-  readonly starts: number[];
+  /** The index in `list` at which the next piece starts. */
+  position: number;
+  /** The piece that was sent last. It is kept, because its versions may since have grown. */
+  last: SyncPiece | undefined;
+  /** The number of the last copy of that piece. */
+  copy: number;
 }
 
 interface Arguments {
@@ -44,60 +53,86 @@ type OnlyContext = Pick<Arguments, 'context'>;
 /**
  * Sends another server its missing versions, one piece per request. If a version was superseded after the
  * transfer started, its successor is sent instead. The receiver ends up with every version that this server
- * held at the start, or a successor of it.
+ * held at the start, or a successor of it. The replica stops this actor when the receiver no longer needs it.
  */
 export const syncSender: Statechart<SyncSenderContext, Received<SyncNext>, SyncSenderInput> = setup({
   types: {} as { context: SyncSenderContext; events: Arguments['event']; input: SyncSenderInput },
   guards: {
-    isKnownOrNextPiece: ({ context, event }: Arguments) => event.piece < context.starts.length,
+    asksForNextPiece: ({ context, event }: Arguments) => event.piece === context.last!.piece + 1,
+    asksForNewCopy: ({ context, event }: Arguments) =>
+      event.piece === context.last!.piece && event.copy > context.copy,
+    asksForSentCopy: ({ context, event }: Arguments) => event.piece === context.last!.piece,
   },
-  actions: { sendFirst, sendPiece },
-  delays: { idleMs: ({ context }: OnlyContext) => context.idleMs },
+  actions: { sendNextPiece, resendPiece, reportSent },
 }).createMachine({
   id: 'syncSender',
-  context: ({ input }) => ({ ...input, starts: [0] }),
-  entry: 'sendFirst',
+  context: ({ input }) => ({ ...input, position: 0, last: undefined, copy: 0 }),
+  entry: 'sendNextPiece',
   initial: 'sending',
   states: {
     sending: {
-      after: { idleMs: 'closed' },
       on: {
-        syncNext: { guard: 'isKnownOrNextPiece', target: 'sending', reenter: true, actions: 'sendPiece' },
+        syncNext: [
+          { guard: 'asksForNextPiece', actions: 'sendNextPiece' },
+          { guard: 'asksForNewCopy', actions: 'resendPiece' },
+          { guard: 'asksForSentCopy', actions: 'reportSent' },
+        ],
       },
     },
-    closed: { type: 'final' },
   },
 });
 
-function sendFirst({ context }: OnlyContext): Effect {
-  return pieceOf(context, 0);
+function sendNextPiece({ context }: OnlyContext): Effect {
+  context.last = nextPiece(context);
+  context.copy = 0;
+  return post(context, context.last);
 }
 
-function sendPiece({ context, event }: Arguments): Effect {
-  assertEvent(event, 'syncNext');
-  return pieceOf(context, event.piece);
+function resendPiece({ context, event }: Arguments): Effect {
+  context.copy = event.copy;
+  return post(context, context.last!);
 }
 
-function pieceOf(context: SyncSenderContext, piece: number): Effect {
-  const { server, to, sync, state, theirs, list, held, seen, isPartial, starts, pieceBytesMax } = context;
+function reportSent({ context, event: { piece } }: Arguments): Effect {
+  return post(context, { type: 'syncSent', ...fieldsOf(context), piece, copy: context.copy });
+}
+
+function nextPiece(context: SyncSenderContext): SyncPiece {
+  const { state, theirs, list, last, pieceBytesMax } = context;
   const run = new RunWriter();
-  let at = starts[piece]!;
-  // A resent piece must end where it ended the first time.
-  const end = starts[piece + 1];
-  for (; at < (end ?? list.keys.length) && (end !== undefined || run.size < pieceBytesMax); at++) {
+  const kept = new WriteSet();
+  let keptBytes = 0;
+  let at = context.position;
+  for (; at < list.keys.length && run.size + keptBytes < pieceBytesMax; at++) {
     const origin = list.origins[at]!;
     const counter = list.counters[at]!;
-    state.versions.packMissing(list.keys[at]!, origin, counter, theirs, run);
+    if (theirs.has(origin, counter)) {
+      if (!kept.has(origin, counter - 1)) keptBytes += RANGE_BYTES;
+      kept.add(origin, counter);
+    } else {
+      state.versions.packMissing(list.keys[at]!, origin, counter, theirs, run);
+    }
   }
-  if (end === undefined) starts.push(at);
-  const message: SyncPiece = {
+  context.position = at;
+  return {
     type: 'syncPiece',
-    sender: server,
-    members: context.members(),
-    sync,
-    piece,
+    ...fieldsOf(context),
+    nonce: context.nonce,
+    piece: (last?.piece ?? -1) + 1,
     run: run.take(),
-    ...(at >= list.keys.length ? { end: { held, seen, ...(isPartial ? { isPartial } : {}) } } : {}),
+    kept: kept.ranges,
+    ...(at >= list.keys.length && { end: context.end }),
   };
+}
+
+function fieldsOf({
+  server,
+  members,
+  sync,
+}: SyncSenderContext): Pick<SyncPiece, 'sender' | 'members' | 'sync'> {
+  return { sender: server, members: members(), sync };
+}
+
+function post({ server, to }: SyncSenderContext, message: SyncPiece | SyncSent): Effect {
   return send<Post>(routerOf(server), { type: 'post', to: [to], message, when: 'durable' });
 }

@@ -8,7 +8,7 @@ export interface LoggedRun {
 }
 
 /**
- * The local writes that some member has not acknowledged, oldest first. When the log exceeds its size limit,
+ * The local writes that some reachable server has not acknowledged, oldest first. When the log exceeds its size limit,
  * it drops the oldest writes. Servers that lack those fetch them by anti-entropy.
  */
 export class WriteLog {
@@ -46,7 +46,7 @@ export class WriteLog {
     while (this.#bytes > this.#bytesMax && this.#next < this.#runs.length - 1) this.#drop();
   }
 
-  /** Drops the runs up to `counter`, which all members have acknowledged. */
+  /** Drops the runs up to `counter`, which all reachable servers have acknowledged. */
   acknowledged(counter: number): void {
     while (this.#next < this.#runs.length && this.#runs[this.#next]!.last <= counter) this.#drop();
   }

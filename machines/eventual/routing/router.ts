@@ -124,7 +124,8 @@ function sendHellos({ context }: OnlyContext): Effect[] {
     .filter((other) => other !== server)
     .map((other) => sendEarly(routerOf(other), hello));
   context.sinceRefreshMs += helloMs;
-  const hasExpired = table.age(helloMs, linkStateTimeoutMs);
+  // Both the refresh and the age are rounded up to whole hello intervals.
+  const hasExpired = table.age(helloMs, Math.max(linkStateTimeoutMs, linkStateRefreshMs + 3 * helloMs));
   if (context.sinceRefreshMs >= linkStateRefreshMs) {
     context.sinceRefreshMs = 0;
     effects.push(...sendLinkStates(context, neighboursOf(context), [table.announce(neighboursOf(context))]));
@@ -267,7 +268,7 @@ function updateLinks(
 }
 
 function findRoutes(context: RouterContext): Effect[] {
-  const routes = shortestRoutes(context.server, context.table.links);
+  const routes = shortestRoutes(context.server, context.table.links, context.settings.hopsMax);
   const isSame =
     routes.size === context.routes.size && [...routes].every(([to, next]) => context.routes.get(to) === next);
   if (isSame) return [];

@@ -1,16 +1,14 @@
 import { compareOrigins, type Origin } from './origin.ts';
-import type { Session } from './session.ts';
 import {
   counterOf,
-  covers,
   meetOf,
   mergeClocks,
   NO_CLOCK,
   type VectorClock,
   withCounter,
-  withoutOrigin,
+  withEntry,
 } from './vector-clock.ts';
-import type { WriteSet } from './write-set.ts';
+import type { Ranges, WriteSet } from './write-set.ts';
 
 /*
  * The causality rules of the store, as pure functions of decoded versions and clocks. The encodings are in
@@ -21,8 +19,7 @@ import type { WriteSet } from './write-set.ts';
  *   Preguiça et al. 2010    Dotted Version Vectors: Logical Clocks for Optimistic Replication
  *   Burckhardt et al. 2014  Replicated Data Types: Specification, Verification, Optimality
  *   Terry et al. 1994       Session Guarantees for Weakly Consistent Replicated Data
- *   Baquero et al. 2017     Pure Operation-Based Replicated Data Types
- *   Johnson, Thomas 1975    The Maintenance of Duplicate Databases (RFC 677)
+ *   Gonçalves et al. 2017   DottedDB: Anti-Entropy without Merkle Trees, Deletes without Tombstones
  */
 
 /** The unique identifier of a write: its origin, and its position among the writes of that origin. */
@@ -36,27 +33,40 @@ export interface Version extends Dot {
   readonly isTombstone: boolean;
 }
 
-/** The causal context of a version: the two clocks of {@link Session}, without the version's own origin. */
+/** The causal context of a version. For the version's own origin, the dot supplies the counter of both clocks. */
 export interface Context {
+  /** The writes that the version is ordered after. A clock that covers a write also covers that write's `order`. */
   readonly order: VectorClock;
-  readonly past: VectorClock;
+  /**
+   * The writes that the version supersedes, if those are fewer than `order` covers. The clock counts only if it has
+   * an entry for the version's own origin, because older records have an unrelated clock here. See {@link limitedContext}.
+   */
+  readonly limit: VectorClock;
 }
 
 /** The context of a write that has no causal predecessors. */
-export const NO_CONTEXT: Context = { order: NO_CLOCK, past: NO_CLOCK };
+export const NO_CONTEXT: Context = { order: NO_CLOCK, limit: NO_CLOCK };
 
-/** A version with its causal context. The dot and `context.order` form a dotted version vector. */
+/** A version with its causal context. */
 export interface DottedVersion extends Version {
   readonly context: Context;
 }
 
 /**
+ * Returns the clock of the writes to its key that a version supersedes. The relation is transitive: the clock covers
+ * the corresponding clock of each of those writes. With the dot, it forms a dotted version vector.
+ */
+export function supersededBy({ origin, context }: Pick<DottedVersion, 'origin' | 'context'>): VectorClock {
+  return counterOf(context.limit, origin) > 0 ? context.limit : context.order;
+}
+
+/**
  * Returns whether `version` is the write `dot` or supersedes it. This is the comparison of *dotted version
- * vectors* (Preguiça et al. 2010): the order is transitive, so one counter decides it.
+ * vectors* (Preguiça et al. 2010): the relation is transitive, so one counter decides it.
  */
 export function obsoletes(version: DottedVersion, dot: Dot): boolean {
   const covered =
-    version.origin === dot.origin ? version.counter : counterOf(version.context.order, dot.origin);
+    version.origin === dot.origin ? version.counter : counterOf(supersededBy(version), dot.origin);
   return covered >= dot.counter;
 }
 
@@ -81,45 +91,72 @@ export function mergeSiblings<Loaded extends DottedVersion>(
 }
 
 /**
- * Returns the sibling that reads see: the one with the highest origin. This is the *arbitration* order
- * (Burckhardt et al. 2014). It depends only on the dots, so every server picks the same sibling.
+ * Compares two versions in the *arbitration* order (Burckhardt et al. 2014). The result is positive if `a` wins. The
+ * highest server for which the two clocks differ decides, and the higher counter wins.
+ *
+ * A write therefore wins over all writes that it is ordered after, and over every write that those have beaten. Of two
+ * writes that have seen the same other writes, the one from the higher server wins.
  */
-export function arbitrate<Sibling extends Dot>(siblings: readonly Sibling[]): Sibling | undefined {
-  let winner: Sibling | undefined;
-  for (const sibling of siblings) {
-    if (winner === undefined || compareOrigins(sibling.origin, winner.origin) > 0) winner = sibling;
-  }
-  return winner;
+export function compareVersions(a: DottedVersion, b: DottedVersion): number {
+  const clock = historyOf(a);
+  const other = historyOf(b);
+  const origins = mergeClocks(clock, other).filter((_, at) => at % 2 === 0);
+  const differing = origins.filter((origin) => counterOf(clock, origin) !== counterOf(other, origin));
+  const highest = differing.sort(compareOrigins).at(-1);
+  return highest === undefined ? 0 : counterOf(clock, highest) - counterOf(other, highest);
+}
+
+/** Returns the puts among the siblings, beginning with the winner, followed by the tombstones. */
+export function ranked<Sibling extends DottedVersion>(siblings: readonly Sibling[]): readonly Sibling[] {
+  if (siblings.length < 2) return siblings;
+  return siblings.toSorted((a, b) => Number(a.isTombstone) - Number(b.isTombstone) || compareVersions(b, a));
 }
 
 /**
- * Returns whether a server that holds `held` may serve a read for a session. This check provides *read your
+ * Returns the put that reads see, if any. A tombstone hides no concurrent put, so removing a tombstone changes no value.
+ */
+export function arbitrate<Sibling extends DottedVersion>(siblings: readonly Sibling[]): Sibling | undefined {
+  const [first] = ranked(siblings);
+  return first?.isTombstone ? undefined : first;
+}
+
+/**
+ * Returns whether a server that has applied `applied` may serve a read for a session. This check provides *read your
  * writes* and *monotonic reads* (Terry et al. 1994).
  */
-export function canServeRead(held: WriteSet, sessionPast: VectorClock): boolean {
-  return held.covers(sessionPast);
+export function canServeRead(applied: WriteSet, sessionPast: Ranges): boolean {
+  return applied.includesRanges(sessionPast);
 }
 
 /**
- * Returns the clocks that a read adds to its session, like the *read vector* of Terry et al. 1994. The
- * session depends only on the visible version, but its next write supersedes all siblings.
+ * Returns the siblings on which a session depends after it has read their key, like the *read vector* of Terry et al.
+ * 1994: the visible put, and the tombstones, which may have removed a put that would win.
  */
-export function sessionAfterRead(siblings: readonly DottedVersion[], visible: DottedVersion): Session {
-  let order = NO_CLOCK;
-  for (const sibling of siblings) order = mergeClocks(order, historyOf(sibling));
-  return { order, past: withCounter(visible.context.past, visible.origin, visible.counter) };
+export function dependenciesOfRead<Sibling extends Version>(
+  siblings: readonly Sibling[],
+  visible: Sibling | undefined,
+): Sibling[] {
+  return siblings.filter((sibling) => sibling === visible || sibling.isTombstone);
 }
 
 /**
- * Returns the context of a session's next write at a server that has seen `seen`. The context provides
- * *monotonic writes* and *writes follow reads* (Terry et al. 1994). Unlike in the paper, the server need not
- * hold the session's earlier writes, because the new write carries them as dependencies.
+ * Returns the context of a write that supersedes only the writes that its server holds, and the siblings of its key.
+ *
+ * An `order` clock spreads to every later write, so it may cover a lost write for good. A tombstone with that clock could
+ * never be removed ({@link isCollectable}), although its client never knew of the lost write.
+ *
+ * @param held The clock of the writes that the server holds.
  */
-export function contextOfWrite(session: Session, origin: Origin, seen: VectorClock): Context {
-  return {
-    order: withoutOrigin(mergeClocks(seen, session.order), origin),
-    past: withoutOrigin(session.past, origin),
-  };
+export function limitedContext(
+  origin: Origin,
+  order: VectorClock,
+  held: VectorClock,
+  siblings: readonly DottedVersion[],
+): Context {
+  let limit = held;
+  for (const sibling of siblings)
+    limit = withCounter(mergeClocks(limit, supersededBy(sibling)), sibling.origin, sibling.counter);
+  return { order, limit: withEntry(limit, origin, 1) };
 }
 
 /** Returns the greatest clock that all of the sets cover. */
@@ -128,24 +165,14 @@ export function heldByAll([first, ...others]: readonly WriteSet[]): VectorClock 
 }
 
 /**
- * Returns whether a version is *causally stable* (Baquero et al. 2017): no concurrent version can still
- * arrive. `stable` is the result of the check in stability.ts.
+ * Returns whether a server can remove a tombstone (Gonçalves et al. 2017). The server must hold every write that the
+ * tombstone supersedes, because it ignores a held write that arrives again.
  */
-export function isCausallyStable(version: DottedVersion, stable: VectorClock): boolean {
-  return covers(stable, historyOf(version));
+export function isCollectable({ origin, counter }: Dot, superseded: VectorClock, held: WriteSet): boolean {
+  return held.upTo(origin) >= counter && held.covers(superseded);
 }
 
-/**
- * Returns whether a key's record can be deleted, because its only version is a causally stable tombstone.
- * This is *tombstone collection* (Johnson and Thomas 1975). A tombstone with siblings must stay, because it
- * takes part in arbitration.
- */
-export function isCollectable(siblings: readonly DottedVersion[], stable: VectorClock): boolean {
-  const only = siblings.length === 1 ? siblings[0] : undefined;
-  return only?.isTombstone === true && isCausallyStable(only, stable);
-}
-
-/** Returns the clock that covers a version and all its predecessors. */
-function historyOf({ origin, counter, context }: DottedVersion): VectorClock {
+/** Returns the clock that covers a version and all writes that it is ordered after. */
+export function historyOf({ origin, counter, context }: DottedVersion): VectorClock {
   return withCounter(context.order, origin, counter);
 }

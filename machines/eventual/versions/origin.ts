@@ -1,6 +1,6 @@
 /**
- * Identifies one incarnation of a server, which numbers its writes with its own counter. A server that has
- * lost its journal does not know which counters it has used, so it continues under a new, random origin.
+ * Identifies one incarnation of a server, which numbers its writes with its own counter. A server whose
+ * files are lost or a copy does not know which counters it has used, so it continues under a new, random origin.
  */
 export type Origin = number;
 

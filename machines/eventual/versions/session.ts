@@ -1,31 +1,33 @@
 import { isClock, mergeClocks, NO_CLOCK, type VectorClock } from './vector-clock.ts';
+import { isRanges, NO_RANGES, type Ranges, WriteSet } from './write-set.ts';
 
 /**
  * The causal dependencies of a session, which a client carries from server to server. It is plain data, and
  * clients only merge it.
  *
- * A session has two clocks because a write is ordered after everything that its server held, which is more
- * than the session has read. With a single clock, reads would wait for writes that only other sessions have
- * seen.
- *
- * With only the `past` clock, the order of versions would not be transitive: C could supersede B, and B
- * supersede A, without C superseding A.
+ * A session has two parts because a write is ordered after everything that its server had seen, which is more than the
+ * session has read. If reads waited for `order`, they would wait for writes that only other sessions have seen.
  */
 export interface Session {
   /** The session's next writes are ordered after every write that this clock covers. */
   readonly order: VectorClock;
   /**
-   * The writes that the session has read or made, and their dependencies. A server must hold them all to
-   * serve a read.
+   * The writes that the session has read or made. A server must have applied them all to serve a read. A clock would
+   * also cover the writes of other sessions, which may be lost.
    */
-  readonly past: VectorClock;
+  readonly past: Ranges;
 }
 
-export const NEW_SESSION: Session = { order: NO_CLOCK, past: NO_CLOCK };
+export const NEW_SESSION: Session = { order: NO_CLOCK, past: NO_RANGES };
+
+/** Beyond this many ranges of one origin, a session also depends on the writes between its oldest ranges. */
+export const PAST_RANGES_MAX = 16;
 
 /** Merges a session with the session in a response. The operation is commutative. */
 export function mergeSessions(a: Session, b: Session): Session {
-  return { order: mergeClocks(a.order, b.order), past: mergeClocks(a.past, b.past) };
+  const past = new WriteSet(b.past);
+  past.addRanges(a.past);
+  return { order: mergeClocks(a.order, b.order), past: past.ranges };
 }
 
 /** Validates a session in a message. */
@@ -36,6 +38,6 @@ export function isSession(value: unknown): value is Session {
     'order' in value &&
     'past' in value &&
     isClock(value.order) &&
-    isClock(value.past)
+    isRanges(value.past)
   );
 }

@@ -12,10 +12,13 @@ import {
   arbitrate,
   type Context,
   type Dot,
-  isCollectable,
+  type DottedVersion,
+  dependenciesOfRead,
+  historyOf,
   mergeSiblings,
   obsoletes,
-  sessionAfterRead,
+  ranked,
+  supersededBy,
   type Version,
 } from './causality.ts';
 import { DotDigest } from './digest.ts';
@@ -30,17 +33,22 @@ import {
   valueIn,
   writeSiblingHead,
 } from './siblings.ts';
-import { NO_CLOCK, type VectorClock } from './vector-clock.ts';
+import { mergeClocks, NO_CLOCK, type VectorClock } from './vector-clock.ts';
 import type { WriteSet } from './write-set.ts';
 
-/** The visible value of a key, with the clocks of a session that has read it. */
+/** The visible value of a key, and what a session that has read it must remember. */
 export interface Shown {
   /** Undefined for a missing key. */
   readonly value: unknown;
-  /** A write that is ordered after this clock supersedes all versions of the key. */
+  /** Covers all versions of the key, and the writes that they are ordered after. */
   readonly order: VectorClock;
-  /** Covers the visible version and its dependencies. */
-  readonly past: VectorClock;
+  readonly dependencies: readonly Dot[];
+}
+
+/** A stored tombstone, with the clock of the writes that it supersedes. */
+export interface Tombstone extends Version {
+  readonly key: string;
+  readonly superseded: VectorClock;
 }
 
 export const VERSIONS: JournalKey = ['versions'];
@@ -75,7 +83,6 @@ const NO_RECORD: KeyRecord = { bytes: Buffer.alloc(0), siblings: [] };
 const NO_VERSIONS: readonly Version[] = [];
 const NO_SIBLINGS: readonly DecodedSibling[] = [];
 const NO_BYTES: readonly Buffer[] = [];
-const NOTHING_SHOWN: Shown = { value: undefined, order: NO_CLOCK, past: NO_CLOCK };
 
 /**
  * Stores a server's versions by key, and indexes them by dot. The result is the same regardless of the order
@@ -86,11 +93,12 @@ const NOTHING_SHOWN: Shown = { value: undefined, order: NO_CLOCK, past: NO_CLOCK
  */
 export class VersionStore {
   readonly records: RecordStore;
+  /** The versions of each key, in the order of {@link ranked}. */
   readonly #byKey = new Map<string, OnlyVersion | readonly Version[]>();
   readonly #index = new DotIndex();
   readonly #versions = new DotDigest();
   readonly #shown = new DotDigest();
-  readonly #tombstones = new Set<string>();
+  readonly #tombstones = new Set<Version>();
   #keys = 0;
   #context: Context | undefined;
   readonly #packedContext = new Span();
@@ -105,12 +113,7 @@ export class VersionStore {
     for (const [parts, record] of store.range(VERSIONS)) {
       const key = String(parts[VERSIONS.length]);
       const bytes = Buffer.from(record.buffer, record.byteOffset, record.byteLength);
-      const siblings = this.#readStored(key, bytes);
-      this.#reindex(
-        key,
-        NO_VERSIONS,
-        siblings.map(({ origin, counter, isTombstone }) => ({ origin, counter, isTombstone })),
-      );
+      this.#reindex(key, NO_VERSIONS, this.#readStored(key, bytes));
     }
   }
 
@@ -135,9 +138,18 @@ export class VersionStore {
     return this.#keys;
   }
 
-  /** The keys with a tombstone among their versions. */
-  get tombstones(): ReadonlySet<string> {
-    return this.#tombstones;
+  /** The number of tombstones. */
+  get tombstones(): number {
+    return this.#tombstones.size;
+  }
+
+  /** Returns the tombstones in the order of their arrival. The caller may drop them during the iteration. */
+  eachTombstone(): Iterable<Tombstone> {
+    return this.#tombstones as Set<Tombstone>;
+  }
+
+  hasValue(key: string): boolean {
+    return listOf(this.#byKey.get(key))[0]?.isTombstone === false;
   }
 
   get index(): DotIndex {
@@ -167,8 +179,10 @@ export class VersionStore {
     const concurrent = mergeSiblings(known, version, (survivors) => this.#load(key, survivors));
     if (concurrent === undefined) return;
     this.#write(key, concurrent.map(copyOf), version, hash);
-    const kept = known.filter((other) => hasOrigin(concurrent, other.origin));
-    this.#reindex(key, known, [...kept, { origin, counter, isTombstone }]);
+    const versions = ranked<DottedVersion>([...concurrent, version]).map((one) =>
+      one === version ? summaryOf(key, version) : known.find((other) => other.origin === one.origin)!,
+    );
+    this.#reindex(key, known, versions);
   }
 
   /** Deletes a version if it is stored. */
@@ -176,7 +190,7 @@ export class VersionStore {
     const key = this.#index.get(origin, counter);
     if (key === undefined) return;
     const known = listOf(this.#byKey.get(key));
-    const { bytes, siblings } = this.#find(key);
+    const { bytes, siblings } = known.length === 1 ? NO_RECORD : this.#find(key);
     const isKept = (version: Version) => version.origin !== origin || version.counter !== counter;
     const parts = siblings.filter(isKept).map(({ start, end }) => Buffer.from(bytes.subarray(start, end)));
     const record = this.records.resize(
@@ -189,15 +203,17 @@ export class VersionStore {
   }
 
   /**
-   * Returns the visible value of a key and the clocks for the reader's session.
+   * Reads a key.
    * @throws if the stored value is corrupt.
    */
   read(key: string): Shown {
     const siblings = this.siblingsOf(key);
     const visible = arbitrate(siblings);
-    if (visible === undefined) return NOTHING_SHOWN;
-    const { order, past } = sessionAfterRead(siblings, visible);
-    return { value: valueIn(visible.bytes, visible.offsets), order, past };
+    return {
+      value: visible && valueIn(visible.bytes, visible.offsets),
+      order: siblings.reduce((clock, sibling) => mergeClocks(clock, historyOf(sibling)), NO_CLOCK),
+      dependencies: dependenciesOfRead(siblings, visible),
+    };
   }
 
   /**
@@ -215,31 +231,15 @@ export class VersionStore {
   }
 
   /**
-   * Deletes the keys whose only version is a tombstone that `stable` covers, together with its predecessors.
-   * The caller must ensure that no concurrent version can still arrive. Returns the number of deleted keys.
-   */
-  collect(stable: VectorClock): number {
-    const keys = this.collectable(stable);
-    for (const key of keys) {
-      this.#reindex(key, listOf(this.#byKey.get(key)), NO_VERSIONS);
-      this.records.resize(key, 0);
-    }
-    return keys.length;
-  }
-
-  /** Returns the keys that {@link collect} would delete. */
-  collectable(stable: VectorClock): string[] {
-    return [...this.#tombstones].filter((key) => isCollectable(this.siblingsOf(key), stable));
-  }
-
-  /**
    * Yields the visible entries, ordered by the UTF-8 bytes of their keys. The next write invalidates the
    * iterator.
    */
   *shown(from: string): IterableIterator<readonly [key: string, value: unknown]> {
     const read = (bytes: Buffer, start: number, end: number) => {
-      const shown = arbitrate(readSiblings(bytes, start, end));
-      return shown === undefined ? undefined : valueIn(bytes, shown);
+      const shown = arbitrate(
+        readSiblings(bytes, start, end).map((sibling) => decodeSibling(bytes, sibling)),
+      );
+      return shown && valueIn(bytes, shown.offsets);
     };
     yield* this.records.scan('', from, read);
   }
@@ -310,9 +310,14 @@ export class VersionStore {
     return this.siblingsOf(key).filter(({ origin }) => hasOrigin(dots, origin));
   }
 
-  #readStored(key: string, bytes: Buffer): Sibling[] {
+  #readStored(key: string, bytes: Buffer): Version[] {
     try {
-      return readSiblings(bytes, 0, bytes.byteLength);
+      const siblings = readSiblings(bytes, 0, bytes.byteLength);
+      // The usual record needs no context.
+      if (siblings.length === 1 && !siblings[0]!.isTombstone) return siblings;
+      return ranked(siblings.map((sibling) => decodeSibling(bytes, sibling))).map((one) =>
+        summaryOf(key, one),
+      );
     } catch (cause) {
       throw corrupt(`${VERSIONS.join(' ')} ${key}`, cause);
     }
@@ -332,19 +337,19 @@ export class VersionStore {
       if (after.includes(version)) continue;
       this.#index.delete(version.origin, version.counter);
       this.#versions.toggle(version.origin, version.counter);
+      if (version.isTombstone) this.#tombstones.delete(version);
     }
     const only = after.length === 1 && !after[0]!.isTombstone ? new OnlyVersion(key, after[0]!) : undefined;
     for (const version of after) {
       // Update surviving versions too: one may have become the only version, or may no longer be.
       this.#index.set(version.origin, version.counter, only ?? key);
       if (!before.includes(version)) this.#versions.toggle(version.origin, version.counter);
+      if (version.isTombstone) this.#tombstones.add(version);
     }
-    this.#countVisible(arbitrate(before), -1);
-    this.#countVisible(arbitrate(after), 1);
+    this.#countVisible(before[0], -1);
+    this.#countVisible(after[0], 1);
     if (after.length > 0) this.#byKey.set(key, only ?? after);
     else this.#byKey.delete(key);
-    if (after.some(({ isTombstone }) => isTombstone)) this.#tombstones.add(key);
-    else this.#tombstones.delete(key);
   }
 
   #countVisible(version: Version | undefined, step: 1 | -1): void {
@@ -352,6 +357,13 @@ export class VersionStore {
     this.#shown.toggle(version.origin, version.counter);
     this.#keys += step;
   }
+}
+
+/** Returns what the store keeps in memory about a version. */
+function summaryOf(key: string, version: DottedVersion): Version | Tombstone {
+  const { origin, counter, isTombstone } = version;
+  if (!isTombstone) return { origin, counter, isTombstone };
+  return { origin, counter, isTombstone, key, superseded: supersededBy(version) };
 }
 
 /** Copies an encoded version, so that its record can be overwritten. */

@@ -26,14 +26,12 @@ export class WriteSet {
     return this.ranges;
   }
 
-  has(origin: Origin, counter: number): boolean {
+  /** Returns whether the set contains all writes of an origin with counters from `from` to `to`, inclusive. */
+  has(origin: Origin, from: number, to = from): boolean {
     const ranges = this.#ranges.get(origin);
     if (ranges === undefined) return false;
-    // Search backwards, because most lookups are for recent writes.
-    for (let at = ranges.length - 2; at >= 0; at -= 2) {
-      if (counter >= ranges[at]!) return counter <= ranges[at + 1]!;
-    }
-    return false;
+    const at = firstReaching(ranges, to);
+    return at < ranges.length && ranges[at]! <= from;
   }
 
   /** Returns the counter up to which the set contains all writes of the origin. */
@@ -52,7 +50,14 @@ export class WriteSet {
 
   /** Returns whether this set is a superset of `other`. */
   includes(other: WriteSet): boolean {
-    return other.minus(this).isEmpty;
+    return this.includesRanges(other.ranges);
+  }
+
+  includesRanges(ranges: Ranges): boolean {
+    for (const bounds of ranges)
+      for (let at = 1; at < bounds.length; at += 2)
+        if (!this.has(bounds[0]!, bounds[at]!, bounds[at + 1]!)) return false;
+    return true;
   }
 
   get isEmpty(): boolean {
@@ -80,7 +85,12 @@ export class WriteSet {
 
   /** The set as plain data. Equal sets have equal ranges. */
   get ranges(): Ranges {
-    return this.#origins().map((origin) => [origin, ...this.#ranges.get(origin)!]);
+    return this.#origins().map((origin) => [origin].concat(this.#ranges.get(origin)!));
+  }
+
+  /** Returns the first `count` ranges of each origin. */
+  firstRanges(count: number): Ranges {
+    return this.#origins().map((origin) => [origin].concat(this.#ranges.get(origin)!.slice(0, 2 * count)));
   }
 
   /** Adds the writes of an origin with counters from `from` to `to`, inclusive. */
@@ -97,8 +107,7 @@ export class WriteSet {
       return;
     }
     // The ranges from `first` up to, but not including, `next` overlap or touch the new range.
-    let first = 0;
-    while (ranges[first + 1]! < from - 1) first += 2;
+    const first = firstReaching(ranges, from - 1);
     let next = first;
     while (next < ranges.length && ranges[next]! <= to + 1) next += 2;
     if (next > first) {
@@ -106,12 +115,39 @@ export class WriteSet {
       if (ranges[first]! < from) from = ranges[first]!;
       if (ranges[next - 1]! > to) to = ranges[next - 1]!;
     }
-    ranges.splice(first, next - first, from, to);
+    if (next - first !== 2) ranges.splice(first, next - first, from, to);
+    ranges[first] = from;
+    ranges[first + 1] = to;
   }
 
   addRanges(ranges: Ranges): void {
-    for (const [origin, ...bounds] of ranges) {
-      for (let at = 0; at < bounds.length; at += 2) this.add(origin!, bounds[at]!, bounds[at + 1]!);
+    for (const bounds of ranges)
+      for (let at = 1; at < bounds.length; at += 2) this.add(bounds[0]!, bounds[at]!, bounds[at + 1]!);
+  }
+
+  /** Adds every write that the clock covers. */
+  addClock(clock: VectorClock): void {
+    for (let at = 0; at < clock.length; at += 2) this.add(clock[at]!, 1, clock[at + 1]!);
+  }
+
+  /**
+   * Fills the first gaps of each origin, until the origin has at most `rangesMax` ranges. Skips the gaps that `available`
+   * does not contain.
+   */
+  fillGaps(rangesMax: number, available: WriteSet): void {
+    for (const [origin, ranges] of this.#ranges) {
+      let excess = ranges.length / 2 - rangesMax;
+      if (excess <= 0) continue;
+      const filled = ranges.slice(0, 2);
+      for (let at = 2; at < ranges.length; at += 2) {
+        if (excess > 0 && available.has(origin, ranges[at - 1]! + 1, ranges[at]! - 1)) {
+          filled[filled.length - 1] = ranges[at + 1]!;
+          excess -= 1;
+        } else {
+          filled.push(ranges[at]!, ranges[at + 1]!);
+        }
+      }
+      this.#ranges.set(origin, filled);
     }
   }
 
@@ -127,8 +163,7 @@ export class WriteSet {
       for (let at = 0; at < ranges.length; at += 2) {
         let from = ranges[at]!;
         const to = ranges[at + 1]!;
-        for (let their = 0; their < theirs.length && from <= to; their += 2) {
-          if (theirs[their + 1]! < from) continue;
+        for (let their = firstReaching(theirs, from); their < theirs.length && from <= to; their += 2) {
           if (theirs[their]! > to) break;
           if (theirs[their]! > from) rest.add(origin, from, theirs[their]! - 1);
           from = theirs[their + 1]! + 1;
@@ -147,6 +182,18 @@ export class WriteSet {
   #origins(): Origin[] {
     return [...this.#ranges.keys()].sort((a, b) => a - b);
   }
+}
+
+/** Returns the index of the first range that ends at or after `counter`, or the length of the array if there is none. */
+function firstReaching(ranges: readonly number[], counter: number): number {
+  let low = 0;
+  let high = ranges.length >>> 1;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ranges[2 * middle + 1]! < counter) low = middle + 1;
+    else high = middle;
+  }
+  return 2 * low;
 }
 
 /** Validates ranges in a message or a record. */
@@ -177,11 +224,8 @@ function isAscending(origins: readonly number[]): boolean {
 const PRIME = 0x01000193;
 const OFFSET = 0x811c9dc5;
 
-/**
- * Returns a digest of a set of writes and of its server's `isPartial` flag. It combines two 32-bit FNV-1a
- * hashes.
- */
-export function digestOf(ranges: Ranges, isPartial = false): number {
+/** Returns a digest of a set of writes. It combines two 32-bit FNV-1a hashes. */
+export function digestOf(ranges: Ranges): number {
   let high = OFFSET;
   let low = ~OFFSET;
   for (const bounds of ranges) {
@@ -193,5 +237,5 @@ export function digestOf(ranges: Ranges, isPartial = false): number {
     high = Math.imul(high ^ 0x100, PRIME);
     low = Math.imul(low ^ 0x200, PRIME);
   }
-  return ((high >>> 0) % 2 ** 20) * 2 ** 32 + (low >>> 0) + (isPartial ? 1 : 0);
+  return ((high >>> 0) % 2 ** 20) * 2 ** 32 + (low >>> 0);
 }

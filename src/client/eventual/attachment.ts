@@ -12,6 +12,8 @@ interface Sent {
 
 /** The approximate limit on bytes of unacknowledged writes. */
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
+/** Larger writes are resent only after a ping has shown that they are lost. */
+const RESENT_BYTES_MAX = 4096;
 
 /**
  * The stream of writes from one client to one incarnation of a server, which assigns the attachment its name.
@@ -23,20 +25,20 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
  */
 export class Attachment {
   readonly server: string;
-  readonly #id: number;
+  readonly #request: Attach;
   readonly #post: (message: Attach | Write) => void;
   #name: string | undefined;
   readonly #unanswered = new RetransmissionWindow<Sent>();
   #unansweredBytes = 0;
   readonly #backoff: Backoff;
 
-  /** `id` is unique among the client's attachments. */
-  constructor(id: number, server: string, nowMs: number, post: (message: Attach | Write) => void) {
+  /** The `id` of the request must be unique among the client's attachments. */
+  constructor(request: Attach, server: string, nowMs: number, post: (message: Attach | Write) => void) {
     this.server = server;
-    this.#id = id;
+    this.#request = request;
     this.#post = post;
     this.#backoff = new Backoff(nowMs);
-    post({ type: 'attach', id });
+    post(request);
   }
 
   /** The name assigned by the server, or undefined until it responds. No writes are sent before then. */
@@ -72,7 +74,7 @@ export class Attachment {
   /** Records the name that the server has assigned. */
   receiveAttached(id: number, name: string, nowMs: number): void {
     // A resent attach request produces a second response.
-    if (id !== this.#id || this.#name !== undefined) return;
+    if (id !== this.#request.id || this.#name !== undefined) return;
     this.#name = name;
     this.#noteProgress(nowMs);
   }
@@ -100,15 +102,27 @@ export class Attachment {
     this.#backoff.postpone(nowMs);
   }
 
-  /** Resends overdue messages. Returns true while any message is unacknowledged. */
-  tick(nowMs: number): boolean {
+  /**
+   * Resends overdue messages, or calls `ping` if they are large. Returns true while any message is unacknowledged.
+   */
+  tick(nowMs: number, ping: () => void): boolean {
     if (this.#name !== undefined && this.#unanswered.size === 0) return false;
-    if (this.#backoff.retryIfDue(nowMs)) {
-      this.#unanswered.forgetGap();
-      if (this.#name === undefined) this.#post({ type: 'attach', id: this.#id });
-      this.#unanswered.forEach(({ message }) => void this.#post(message));
-    }
+    if (!this.#backoff.retryIfDue(nowMs)) return true;
+    if (this.#name === undefined) this.#post(this.#request);
+    else if (this.#unansweredBytes > RESENT_BYTES_MAX) ping();
+    else this.resend(this.#unanswered.next);
     return true;
+  }
+
+  /** The number of the next write message. */
+  get nextNumber(): number {
+    return this.#unanswered.next;
+  }
+
+  /** Resends the unacknowledged messages whose numbers are below `end`. */
+  resend(end: number): void {
+    this.#unanswered.forgetGap();
+    this.#unanswered.forEach(({ message }) => void (message.number < end && this.#post(message)));
   }
 
   #noteProgress(nowMs: number): void {

@@ -26,7 +26,7 @@ export interface EventualClientDependencies extends BaseClientDependencies {
  *
  * The client uses one server at a time and keeps its session when it moves to another. Reads reflect the
  * client's own writes and everything it has read before, and its writes are ordered after both. A read fails
- * if the server lacks any of those writes, whereas a write never fails for that reason.
+ * if the server lacks any of those writes, whereas a write succeeds unless the server has reached `tombstonesMax`.
  *
  * Calls take effect in call order and need not be awaited. Consecutive writes are sent together; reads and
  * moves wait for earlier writes.

@@ -1,6 +1,13 @@
 import type { Message } from '../../../actors/core/address.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
-import type { ClientAnswer, Detach, Read, Values } from '../../../machines/eventual/client-messages.ts';
+import type {
+  Attach,
+  ClientAnswer,
+  Detach,
+  Ping,
+  Read,
+  Values,
+} from '../../../machines/eventual/client-messages.ts';
 import { mergeSessions, NEW_SESSION, type Session } from '../../../machines/eventual/versions/session.ts';
 import { Queue } from '../../../machines/shared/queue.ts';
 import {
@@ -31,6 +38,13 @@ interface PendingRead {
   readonly backoff: Backoff;
 }
 
+interface Pinged {
+  readonly number: number;
+  readonly read: PendingRead | undefined;
+  readonly attachment: Attachment | undefined;
+  readonly writesEnd: number;
+}
+
 /**
  * A client's session with the store: its current server, the writes it has read or made, and its pending
  * steps.
@@ -47,8 +61,13 @@ export class StoreSession implements GatewayUser, Sender {
   #lastPosition = 0;
   #attachment: Attachment | undefined;
   #lastAttachmentId = 0;
+  /** The name of the last attachment that has sent writes to each server. */
+  readonly #lastAttachments = new Map<string, string>();
   #pendingRead: PendingRead | undefined;
   #lastReadId = 0;
+  #lastPing = 0;
+  /** The first ping since the last retransmission, and the requests that were sent before it. */
+  #pinged: Pinged | undefined;
   /** A lower bound on the deadlines of all pending calls. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
 
@@ -84,8 +103,9 @@ export class StoreSession implements GatewayUser, Sender {
   }
 
   /** Implements {@link Sender.advance} for {@link WriteOrder}. */
-  advance(position: number): boolean {
-    for (;;) {
+  advance(server: string | undefined, position: number): boolean {
+    // A move to another server queues the remaining steps again, for that server.
+    while (server === this.#server) {
       const step = this.#nextStepUpTo(position);
       // Send nothing while a read is in flight: later writes must be ordered after the values it returns.
       if (step === undefined || this.#pendingRead !== undefined) return true;
@@ -101,9 +121,9 @@ export class StoreSession implements GatewayUser, Sender {
       } else {
         this.#steps.shift();
         this.#completeMove(step);
-        return true;
       }
     }
+    return true;
   }
 
   /** Returns the next step, unless its position is greater than `position`. */
@@ -130,7 +150,9 @@ export class StoreSession implements GatewayUser, Sender {
     const server = this.#reachableServer;
     const nowMs = this.#gateway.clock.now();
     if (server !== undefined && this.#attachment === undefined) {
-      this.#attachment = new Attachment(++this.#lastAttachmentId, server, nowMs, (message) =>
+      const previous = this.#lastAttachments.get(server);
+      const request: Attach = { type: 'attach', id: ++this.#lastAttachmentId, ...(previous && { previous }) };
+      this.#attachment = new Attachment(request, server, nowMs, (message) =>
         this.#gateway.send(this.#name, server, message),
       );
     }
@@ -150,7 +172,9 @@ export class StoreSession implements GatewayUser, Sender {
         writes.push(step);
       }
     }
-    if (name !== undefined && writes.length > 0) attachment?.write(name, this.#session, writes, nowMs);
+    if (attachment === undefined || name === undefined || writes.length === 0) return true;
+    this.#lastAttachments.set(attachment.server, name);
+    attachment.write(name, this.#session, writes, nowMs);
     return true;
   }
 
@@ -231,16 +255,39 @@ export class StoreSession implements GatewayUser, Sender {
         if (response.id === this.#pendingRead?.message.id)
           this.#failReads(refusedError(response.code, response.message));
         return;
+      case 'pong':
+        this.#resendLost(response.number);
+        return;
       default:
     }
   }
 
   tick(nowMs: number): boolean {
     if (nowMs >= this.#earliestDeadlineMs) this.#expire(nowMs);
-    if (this.#server !== undefined && this.#pendingRead?.backoff.retryIfDue(nowMs))
-      this.#gateway.send(this.#name, this.#server, this.#pendingRead.message);
-    const writesWait = this.#attachment?.tick(nowMs) ?? false;
+    // Only the server knows the size of a response.
+    if (this.#pendingRead?.backoff.retryIfDue(nowMs)) this.#ping();
+    const writesWait = this.#attachment?.tick(nowMs, () => this.#ping()) ?? false;
     return writesWait || this.#isWaiting;
+  }
+
+  #ping(): void {
+    if (this.#server === undefined) return;
+    const message: Ping = { type: 'ping', number: ++this.#lastPing };
+    const attachment = this.#attachment;
+    const read = this.#pendingRead;
+    if (this.#pinged === undefined || this.#pinged.read !== read || this.#pinged.attachment !== attachment)
+      this.#pinged = { number: message.number, read, attachment, writesEnd: attachment?.nextNumber ?? 0 };
+    this.#gateway.send(this.#name, this.#server, message);
+  }
+
+  /** Resends the requests that were sent before a ping, and are still unanswered when its pong arrives. */
+  #resendLost(number: number): void {
+    if (this.#server === undefined || this.#pinged === undefined || number < this.#pinged.number) return;
+    const { read, attachment, writesEnd } = this.#pinged;
+    this.#pinged = undefined;
+    if (read !== undefined && read === this.#pendingRead)
+      this.#gateway.send(this.#name, this.#server, read.message);
+    if (attachment === this.#attachment) attachment?.resend(writesEnd);
   }
 
   nodeEnded(node: string): void {

@@ -3,10 +3,10 @@ import type { Gateway } from '../gateway.ts';
 /** A client with steps to send. */
 export interface Sender {
   /**
-   * Sends the steps up to `position` that can be sent now. Returns false if all later steps for this server,
+   * Sends the steps up to `position` that can be sent to `server` now. Returns false if all later steps for that server,
    * from any client, must wait briefly.
    */
-  advance(position: number): boolean;
+  advance(server: string | undefined, position: number): boolean;
 }
 
 const NAME = 'write-order';
@@ -39,7 +39,7 @@ export class WriteOrder {
       let done = 0;
       // The queue may grow during this loop, because sending a step can unblock further steps.
       for (const { sender, position } of queue) {
-        if (!sender.advance(position)) break;
+        if (!sender.advance(server, position)) break;
         done += 1;
       }
       if (done === queue.length) this.#queues.delete(server);

@@ -20,7 +20,10 @@ const TIMEOUT_MS_MIN = 30;
 const TIMEOUT = /(Timeout|Idle)Ms$/;
 /** A periodic message with a shorter interval would dominate the cost of a run. */
 const INTERVAL_MS_MIN = 5;
-const INTERVAL = /^(heartbeat|progress)Ms$/;
+const INTERVAL = /^(heartbeat|progress|collect|syncRetry)Ms$/;
+/** The same holds for a message that every node sends to all others. */
+const BROADCAST_MS_MIN = 30;
+const BROADCAST = /^(hello|gossip|linkStateRefresh)Ms$/;
 /** A duration that must be less than another is so by this factor, which covers the drift of the clocks. */
 const MARGIN = 1.5;
 const TRIES_MAX = 20;
@@ -52,6 +55,7 @@ export function drawSettings(
 
 function floorOf(name: string): number {
   if (TIMEOUT.test(name)) return TIMEOUT_MS_MIN;
+  if (BROADCAST.test(name)) return BROADCAST_MS_MIN;
   return INTERVAL.test(name) ? INTERVAL_MS_MIN : 0;
 }
 

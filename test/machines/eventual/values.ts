@@ -75,7 +75,7 @@ export class TestServer {
   loseJournal(origin: number): void {
     this.journal = new MemoryJournal();
     this.origin = origin;
-    this.state = this.#open(true);
+    this.state = this.#open();
   }
 
   /** Restarts with only the journal, under a new origin. */
@@ -86,16 +86,34 @@ export class TestServer {
   }
 
   /** Fetches all missing versions from another server, as anti-entropy does. */
-  syncWith({ state: { versions, held, seen } }: TestServer, isPartial = false): void {
-    const { origins, counters, keys } = versions.index.notIn(this.state.held);
+  syncWith({ state: { versions, held, seen, floor } }: TestServer): void {
+    const { applied } = this.state;
+    const isComparison = !applied.covers(floor);
+    const { origins, counters, keys } = versions.index.notIn(isComparison ? new WriteSet() : applied);
     const run = new RunWriter();
-    const received = new WriteSet();
+    const named = new WriteSet();
     for (const [index, origin] of origins.entries()) {
-      versions.packMissing(keys[index]!, origin, counters[index]!, this.state.held, run);
-      received.add(origin, counters[index]!);
+      const counter = counters[index]!;
+      if (!applied.has(origin, counter)) versions.packMissing(keys[index]!, origin, counter, applied, run);
+      named.add(origin, counter);
     }
     if (run.count > 0) this.state.applyVersions(run.take());
-    this.state.completeSync(held.ranges, seen, received, isPartial);
+    this.state.completeSync({ held: held.ranges, seen, ...(isComparison && { floor }) }, named);
+  }
+
+  /** Removes the tombstones that `upTo` covers. Returns the number of those that no clock would remove. */
+  collect(upTo: VectorClock = this.state.held.clock): number {
+    return this.state.collect(upTo, () => false);
+  }
+
+  /** Reads keys for a session, and returns the session for the response. */
+  read(keys: readonly string[], session: Session = NEW_SESSION): Session {
+    return this.state.read(keys, session.past, Number.POSITIVE_INFINITY).session;
+  }
+
+  /** Returns the writes in the write log, as the runs that the server would send. */
+  runs(): Uint8Array[] {
+    return this.state.log.between(1, this.state.counter).map(({ run }) => run);
   }
 
   value(key: string): unknown {
@@ -106,12 +124,11 @@ export class TestServer {
     return Object.fromEntries(this.state.versions.shown(''));
   }
 
-  #open(isStoreOutdated = false): ServerState {
+  #open(): ServerState {
     return new ServerState({
       origin: this.origin,
       records: loadServerRecords(this.journal, this.store),
       store: this.store,
-      isStoreOutdated: isStoreOutdated,
       writeLogBytesMax: EVENTUAL_DEFAULTS.writeLogBytesMax,
       runBytesMax: EVENTUAL_DEFAULTS.pieceBytesMax,
     });

@@ -59,9 +59,6 @@ export const eventual: SmallProtocol = {
       retryMsMax: 60,
       exchangeMs: 60,
       syncRetryMs: 60,
-      // Random numbers are constant here, so all transfers have one number. A sender must forget a transfer
-      // before the next one begins, or it would answer with the old pieces forever.
-      syncIdleMs: 60,
       writeBehindMs: NEVER_MS,
     }),
   claims: () => [],
@@ -108,7 +105,7 @@ function put(index: number, server: string): SmallOperation {
  */
 function read(index: number, nodes: readonly string[]): SmallOperation {
   const client = clientOf(index);
-  const message: Read = { type: 'read', id: index, past: [Number(nodes[0]), 1], keys: [KEY] };
+  const message: Read = { type: 'read', id: index, past: [[Number(nodes[0]), 1, 1]], keys: [KEY] };
   return {
     name: 'read its own write',
     role: 'replica',
@@ -174,7 +171,7 @@ function judge(): Judge {
       else if (fact.answer.message.type === 'written') {
         const { attachment, number, session } = fact.answer.message as Written;
         const origin = originOf(Number(fact.node));
-        const counter = counterOf(session.past, origin);
+        const counter = counterOf(session.order, origin);
         // A repeated request is confirmed again. Only another counter would show that it was accepted twice.
         const write = [fact.node, attachment, number, counter].join();
         if (confirmed.has(write)) return;

@@ -14,7 +14,7 @@ export const LONG_TIMEOUT_MS = 600_000;
  */
 export const RECOVERY_MS_MAX = 10_000;
 
-/** The faults that only the consensus and commit protocols get. */
+/** The faults that only the built-in protocols of clusters get. */
 export const CONSENSUS_FAULTS: readonly FaultName[] = [
   'echo',
   'bandwidth',

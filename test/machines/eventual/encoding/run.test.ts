@@ -19,7 +19,7 @@ const version = fc.record({
   origin: fc.constantFrom(0, 1, 2 ** 32 + 1),
   counter: fc.integer({ min: 1, max: 300 }),
   order: clock,
-  past: clock,
+  limit: clock,
   key: fc.string({ unit: 'grapheme', maxLength: 6 }),
   value: fc.option(fc.string({ maxLength: 8 }), { nil: undefined }),
 });
@@ -59,20 +59,20 @@ describe('a run of versions', () => {
     fc.assert(
       fc.property(fc.array(version), (versions) => {
         const writer = new RunWriter();
-        for (const { origin, counter, order, past, key, value } of versions) {
+        for (const { origin, counter, order, limit, key, value } of versions) {
           const packed = Buffer.from(packOperations([{ key, value }]));
-          writer.add(origin, counter, { order, past }, packed, 0, packed.byteLength);
+          writer.add(origin, counter, { order, limit }, packed, 0, packed.byteLength);
         }
         expect(writer.count).to.equal(versions.length);
         const reader = new RunReader(writer.take());
-        for (const { origin, counter, order, past, key, value } of versions) {
+        for (const { origin, counter, order, limit, key, value } of versions) {
           expect(reader.next()).to.equal(true);
           expect({ origin: reader.origin, counter: reader.counter, key: reader.key }).to.deep.equal({
             origin,
             counter,
             key,
           });
-          expect(reader.context).to.deep.equal({ order, past });
+          expect(reader.context).to.deep.equal({ order, limit });
           expect(reader.isTombstone).to.equal(value === undefined);
           const packed = packOperations([{ key, value }]);
           expect(new Uint8Array(reader.bytes.subarray(reader.start, reader.end))).to.deep.equal(packed);
@@ -85,7 +85,7 @@ describe('a run of versions', () => {
   it('adds about one byte per version when the versions share a context', () => {
     const writer = new RunWriter();
     const packed = Buffer.from(packOperations([{ key: 'key', value: 'value' }]));
-    const context = { order: [1, 1000, 2, 2000], past: [2, 3] };
+    const context = { order: [1, 1000, 2, 2000], limit: [2, 3] };
     for (let counter = 1; counter <= 100; counter++)
       writer.add(0, counter, context, packed, 0, packed.byteLength);
     expect(writer.take().byteLength).to.be.below(100 * (packed.byteLength + 1) + 20);
@@ -95,9 +95,9 @@ describe('a run of versions', () => {
     fc.assert(
       fc.property(fc.array(version, { minLength: 1 }), fc.nat(), (versions, at) => {
         const writer = new RunWriter();
-        for (const { origin, counter, order, past, key, value } of versions) {
+        for (const { origin, counter, order, limit, key, value } of versions) {
           const packed = Buffer.from(packOperations([{ key, value }]));
-          writer.add(origin, counter, { order, past }, packed, 0, packed.byteLength);
+          writer.add(origin, counter, { order, limit }, packed, 0, packed.byteLength);
         }
         const run = writer.take();
         checkRun(run, () => true);
@@ -118,19 +118,19 @@ describe('a run of versions', () => {
   it('is rejected when its origin or either clock refers to a non-member', () => {
     const packed = Buffer.from(packOperations([{ key: 'key', value: 1 }]));
     const isMember = (server: number) => server < 5;
-    for (const [origin, order, past] of [
+    for (const [origin, order, limit] of [
       [9, [], []],
       [0, [9, 1], []],
       [0, [], [9, 1]],
       [0, [9 + 2 ** 32, 1], []],
     ] as const) {
       const writer = new RunWriter();
-      writer.add(0, 1, { order: [], past: [] }, packed, 0, packed.byteLength);
-      writer.add(origin, 2, { order, past }, packed, 0, packed.byteLength);
+      writer.add(0, 1, { order: [], limit: [] }, packed, 0, packed.byteLength);
+      writer.add(origin, 2, { order, limit }, packed, 0, packed.byteLength);
       expect(() => checkRun(writer.take(), isMember)).to.throw(UnknownMemberError);
     }
     const writer = new RunWriter();
-    writer.add(4, 1, { order: [3, 1], past: [3, 1] }, packed, 0, packed.byteLength);
+    writer.add(4, 1, { order: [3, 1], limit: [3, 1] }, packed, 0, packed.byteLength);
     checkRun(writer.take(), isMember);
   });
 });
@@ -139,10 +139,10 @@ describe('an encoded context', () => {
   it('round-trips when the target buffer is reused', () => {
     const packed = new Span();
     fc.assert(
-      fc.property(clock, clock, (order, past) => {
-        packContext({ order, past }, packed);
+      fc.property(clock, clock, (order, limit) => {
+        packContext({ order, limit }, packed);
         const reader = new VarintReader(packed.bytes);
-        expect(readContext(reader)).to.deep.equal({ order, past });
+        expect(readContext(reader)).to.deep.equal({ order, limit });
         expect(reader.position).to.equal(packed.end);
       }),
     );

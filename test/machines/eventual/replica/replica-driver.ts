@@ -1,13 +1,14 @@
 import type { Address, Message } from '../../../../actors/core/address.ts';
 import type { Effect } from '../../../../actors/core/effects.ts';
 import { seededRandom } from '../../../../actors/core/world.ts';
-import type { Attached } from '../../../../machines/eventual/client-messages.ts';
+import type { Attached, EventualStatus } from '../../../../machines/eventual/client-messages.ts';
 import { type Operation, packOperations } from '../../../../machines/eventual/encoding/operations.ts';
 import type { PeerMessage, Post } from '../../../../machines/eventual/messages.ts';
 import { replica } from '../../../../machines/eventual/replica/replica.ts';
 import type { ReplicaInput } from '../../../../machines/eventual/replica/replica-context.ts';
 import { EVENTUAL_DEFAULTS, type EventualSettings } from '../../../../machines/eventual/settings.ts';
 import { NEW_SESSION, type Session } from '../../../../machines/eventual/versions/session.ts';
+import type { Ranges } from '../../../../machines/eventual/versions/write-set.ts';
 import { persisted, RoleDriver, sent } from '../../role-driver.ts';
 import { TestServer } from '../values.ts';
 
@@ -21,9 +22,9 @@ export interface Posted {
   readonly message: PeerMessage;
 }
 
-/** Drives the replica of server 1. By default, the members are 1, 2 and 3. */
+/** Drives a replica. By default, it is that of server 1, and the members are 1, 2 and 3. */
 export class ReplicaDriver {
-  readonly server = new TestServer(1);
+  readonly server: TestServer;
   readonly role: RoleDriver;
   readonly members: readonly number[];
   readonly #attachments = new Map<string, string>();
@@ -31,21 +32,37 @@ export class ReplicaDriver {
   constructor(
     overrides: Partial<EventualSettings> = {},
     members: readonly number[] = [1, 2, 3],
-    isRecovering = false,
+    isLearning = false,
     seed = 1,
+    server = new TestServer(1),
   ) {
+    this.server = server;
     this.members = members;
     const input: ReplicaInput = {
-      server: 1,
+      server: server.origin,
       settings: { ...SETTINGS, ...overrides },
       random: seededRandom(seed),
       state: this.server.state,
       members,
       startRecords: [],
-      isLearning: isRecovering,
-      isPartial: isRecovering,
+      isLearning,
     };
-    this.role = new RoleDriver(replica, '1/replica', input);
+    this.role = new RoleDriver(replica, `${server.origin}/replica`, input);
+  }
+
+  /** Restarts the server from its disk, and returns the driver of its new replica. */
+  restart(overrides: Partial<EventualSettings> = {}): ReplicaDriver {
+    this.server.restart();
+    return new ReplicaDriver(overrides, this.members, false, 99, this.server);
+  }
+
+  status(): EventualStatus {
+    return clientResponses(this.receive({ type: 'status', id: 1 }, CLIENT))[0] as EventualStatus;
+  }
+
+  /** Delivers a receipt of another server, which holds `held`. */
+  receiveReceipt(held: Ranges, sender = 2, isSyncing = false): readonly Effect[] {
+    return this.receiveFromPeer({ type: 'receipt', origin: sender, held, isSyncing, probe: 0 }, sender);
   }
 
   /** Returns the attachment name for a test client, and attaches the client on first use. */
@@ -58,7 +75,10 @@ export class ReplicaDriver {
     return attachment;
   }
 
-  receive(message: Message & Record<string, unknown>, from: Address = '1/router'): readonly Effect[] {
+  receive(
+    message: Message & Record<string, unknown>,
+    from: Address = `${this.server.origin}/router`,
+  ): readonly Effect[] {
     return this.settle(this.role.receive(message, from));
   }
 
@@ -100,7 +120,7 @@ export class ReplicaDriver {
   settle(effects: readonly Effect[]): readonly Effect[] {
     const all = [...effects];
     for (const [to, message] of sent(effects)) {
-      if (to === '1/replica') all.push(...this.settle(this.role.receive(message, '1/replica')));
+      if (to === this.role.address) all.push(...this.settle(this.role.receive(message, to)));
     }
     const writes = persisted(effects);
     if (writes.length > 0) this.server.journal.commit(writes, () => {});

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { Effect } from '../../../../actors/core/effects.ts';
 import { persisted, sent } from '../../role-driver.ts';
 import { TestServer } from '../values.ts';
 import { CLIENT, clientResponses, posted, ReplicaDriver, SETTINGS, warnings } from './replica-driver.ts';
@@ -6,10 +7,7 @@ import { CLIENT, clientResponses, posted, ReplicaDriver, SETTINGS, warnings } fr
 const put = (key: string, value: unknown = 'v') => [{ key, value }];
 const { exchangeMs, retryMsMin, gossipMs, syncRetryMs } = SETTINGS;
 
-/** Returns a server's writes as the runs that it would send. */
-function runsOf(server: TestServer): Uint8Array[] {
-  return server.state.log.between(1, server.state.counter).map(({ run }) => run);
-}
+const PIECE = { type: 'syncPiece', nonce: 7, kept: [] };
 
 function writer(origin: number, ...keys: readonly string[]): TestServer {
   const server = new TestServer(origin);
@@ -23,8 +21,8 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     driver.reach(2, 3);
     const [two, three] = [writer(2, 'k', 'l'), writer(3, 'm')];
     const effects = [
-      ...runsOf(two).flatMap((run) => driver.receiveFromPeer({ type: 'entries', runs: [run] })),
-      ...runsOf(three).flatMap((run) => driver.receiveFromPeer({ type: 'entries', runs: [run] }, 3)),
+      ...two.runs().flatMap((run) => driver.receiveFromPeer({ type: 'entries', runs: [run] })),
+      ...three.runs().flatMap((run) => driver.receiveFromPeer({ type: 'entries', runs: [run] }, 3)),
     ];
     expect(driver.server.values()).to.deep.equal({ k: 'k of 2', l: 'l of 2', m: 'm of 3' });
     expect(effects, 'no acknowledgement yet').to.deep.equal([]);
@@ -45,7 +43,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     ]) {
       const driver = new ReplicaDriver();
       driver.reach(2);
-      driver.receiveFromPeer({ type: 'entries', runs: runsOf(writer(2, 'k')).slice(0, 1) });
+      driver.receiveFromPeer({ type: 'entries', runs: writer(2, 'k').runs().slice(0, 1) });
       const effects = trigger(driver);
       const [receipt] = posted(effects, 'receipt');
       expect(receipt!.message.held).to.deep.include([2, 1, 1]);
@@ -57,7 +55,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
   it('flushes received writes together with the writes of its own clients', () => {
     const driver = new ReplicaDriver();
     driver.reach(2);
-    driver.receiveFromPeer({ type: 'entries', runs: runsOf(writer(2, 'k')) });
+    driver.receiveFromPeer({ type: 'entries', runs: writer(2, 'k').runs() });
     const records = persisted(driver.write(put('own'))).map((write) => 'key' in write && write.key[0]);
     expect(records).to.have.members(['log', 'redo']);
     const later = driver.pass(exchangeMs);
@@ -74,7 +72,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     const [entries, ...others] = posted(driver.pass(exchangeMs), 'entries');
     expect(others).to.deep.equal([]);
     expect(entries!.to).to.deep.equal([2, 3]);
-    expect(entries!.message.runs).to.deep.equal(runsOf(driver.server).slice(1));
+    expect(entries!.message.runs).to.deep.equal(driver.server.runs().slice(1));
     driver.pass(exchangeMs);
     expect(
       posted(driver.write(put('n'), { number: 4 }), 'entries'),
@@ -87,9 +85,9 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     driver.reach(2);
     driver.write(put('k'));
     driver.write(put('l'), { number: 2 });
-    driver.receiveFromPeer({ type: 'entries', runs: runsOf(writer(2, 'm')) });
+    driver.receiveFromPeer({ type: 'entries', runs: writer(2, 'm').runs() });
     const effects = driver.receive({ type: 'status', id: 1 }, CLIENT);
-    expect(posted(effects, 'entries')[0]!.message.runs).to.deep.equal(runsOf(driver.server).slice(1));
+    expect(posted(effects, 'entries')[0]!.message.runs).to.deep.equal(driver.server.runs().slice(1));
     expect(posted(effects, 'receipt')[0]!.to).to.deep.equal([2]);
     expect(persisted(effects)).to.have.length(1);
     expect(driver.pass(exchangeMs)).to.deep.equal([]);
@@ -109,7 +107,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     const two = writer(2);
     two.receiveFrom(writer(9, 'of a stranger'));
     two.put('k', 1);
-    const [run] = runsOf(two);
+    const [run] = two.runs();
     const effects = driver.receiveFromPeer({ type: 'entries', runs: [run!] });
     expect(warnings(effects)).to.deep.equal(['SYNOD_UNKNOWN_MEMBER']);
     expect(driver.server.values()).to.deep.equal({});
@@ -138,8 +136,8 @@ describe('the eventual replica, exchanging writes with other servers', () => {
       { type: 'receipt', origin: 2, held: [[1, 5, 2]], isSyncing: false, probe: 0 },
       { type: 'probe', number: -1 },
       { type: 'digest', digest: 'x' },
-      { type: 'syncRequest', sync: 1, held: 7 },
-      { type: 'syncNext', sync: 1, piece: 0.5 },
+      { type: 'syncRequest', sync: 1, copy: 0, applied: 7 },
+      { type: 'syncNext', sync: 1, nonce: 1, copy: 0, piece: 0.5 },
     ]) {
       const effects = driver.receiveFromPeer(message);
       expect(warnings(effects), JSON.stringify(message)).to.deep.equal(['SYNOD_BAD_GOSSIP']);
@@ -164,7 +162,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     ).to.deep.equal([]);
     const again = posted(driver.receiveFromPeer({ ...response, probe: probe!.message.number }), 'entries');
     expect(again.map(({ to }) => to)).to.deep.equal([[2]]);
-    expect(again[0]!.message.runs[0]).to.deep.equal(runsOf(driver.server)[0]);
+    expect(again[0]!.message.runs[0]).to.deep.equal(driver.server.runs()[0]);
   });
 
   it('does not resend writes to a server that is fetching them by anti-entropy', () => {
@@ -238,68 +236,6 @@ describe('the eventual replica, exchanging writes with other servers', () => {
       return driver;
     }
 
-    describe('as a partial server', () => {
-      const isPartial = (driver: ReplicaDriver) =>
-        posted(driver.receiveFromPeer({ type: 'probe', number: 1 }), 'receipt')[0]!.message.isPartial;
-      const partial = (sender: number, probe = 0) => ({ ...receipt([], sender), isPartial: true, probe });
-
-      it('requests all versions from a complete neighbour, and drops those that were deleted there', () => {
-        const driver = new ReplicaDriver({}, [1, 2, 3], true);
-        driver.reach(2, 3);
-        const two = writer(2, 'old');
-        driver.receiveFromPeer({ type: 'entries', runs: runsOf(two) });
-        expect(driver.server.value('old'), 'a late version that has since been deleted').to.equal('old of 2');
-        expect(
-          posted(driver.receiveFromPeer(partial(3), 3), 'syncRequest'),
-          'no request to a partial neighbour',
-        ).to.deep.equal([]);
-        const [request] = posted(driver.receiveFromPeer(receipt([[2, 1, 2]], 2)), 'syncRequest');
-        expect(request).to.deep.include({ to: [2] });
-        expect(request!.message.held).to.deep.equal([]);
-        expect(isPartial(driver)).to.equal(true);
-        const { sync } = request!.message;
-        const end = { held: [[2, 1, 2]], seen: [2, 2] };
-        driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 0, run: new Uint8Array(), end });
-        expect(isPartial(driver)).to.equal(undefined);
-        expect(driver.server.values()).to.deep.equal({});
-        driver.server.restart();
-        expect(driver.server.values(), 'durably').to.deep.equal({});
-      });
-
-      it('repeats a full transfer with another neighbour if the source turns out to be partial', () => {
-        const driver = new ReplicaDriver({}, [1, 2, 3], true);
-        driver.reach(2, 3);
-        const [request] = posted(driver.receiveFromPeer(receipt([], 2)), 'syncRequest');
-        driver.receiveFromPeer(receipt([], 3), 3);
-        const end = { held: [], seen: [], isPartial: true };
-        const piece = {
-          type: 'syncPiece',
-          sync: request!.message.sync,
-          piece: 0,
-          run: new Uint8Array(),
-          end,
-        };
-        const effects = driver.receiveFromPeer(piece);
-        expect(isPartial(driver)).to.equal(true);
-        expect(posted(effects, 'syncRequest').map(({ to }) => to)).to.deep.equal([[3]]);
-      });
-
-      it('ends recovery when all members report in two probe rounds that they are partial', () => {
-        const driver = new ReplicaDriver({}, [1, 2, 3], true);
-        const [probe] = posted(driver.reach(2, 3), 'probe');
-        expect(probe!.to).to.deep.equal([2, 3]);
-        const { number } = probe!.message;
-        driver.receiveFromPeer(partial(2, number));
-        const [again] = posted(driver.receiveFromPeer(partial(3, number), 3), 'probe');
-        expect(again).to.deep.include({ to: [2, 3] });
-        driver.receiveFromPeer(partial(2, again!.message.number));
-        expect(isPartial(driver), 'server 3 may have recovered since its first response').to.equal(true);
-        const effects = driver.receiveFromPeer(partial(3, again!.message.number), 3);
-        expect(isPartial(driver)).to.equal(undefined);
-        expect(posted(effects, 'receipt')[0], 'all servers are notified').to.deep.include({ to: [2, 3] });
-      });
-    });
-
     /** Returns a replica that lacks writes of server 2 and has requested them. */
     function lacking(overrides = {}) {
       const driver = withKnownPeers(overrides);
@@ -308,7 +244,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
       driver.receiveFromPeer(receipt([[2, 1, 3]], 2));
       driver.pass(gossipMs);
       const [request] = posted(driver.pass(gossipMs), 'syncRequest');
-      return { driver, two, request: request!, sync: request!.message.sync, run: runsOf(two) };
+      return { driver, two, request: request!, sync: request!.message.sync, run: two.runs() };
     }
 
     it('requests writes that are missing for two gossip rounds from the neighbour that has the most', () => {
@@ -320,7 +256,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
       );
       const requests = posted(driver.pass(gossipMs), 'syncRequest');
       expect(requests.map(({ to }) => to)).to.deep.equal([[2]]);
-      expect(requests[0]!.message.held).to.deep.equal([]);
+      expect(requests[0]!.message.applied).to.deep.equal([]);
     });
 
     it('immediately requests the writes that a neighbour held before it became reachable', () => {
@@ -335,11 +271,8 @@ describe('the eventual replica, exchanging writes with other servers', () => {
       ).to.deep.equal([]);
       const end = { held: [[2, 1, 2]], seen: [2, 2] };
       const { sync } = request!.message;
-      driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 0, run: runsOf(two)[0]! }, 3);
-      const last = driver.receiveFromPeer(
-        { type: 'syncPiece', sync, piece: 1, run: runsOf(two)[1]!, end },
-        3,
-      );
+      driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: two.runs()[0]! }, 3);
+      const last = driver.receiveFromPeer({ ...PIECE, sync, piece: 1, run: two.runs()[1]!, end }, 3);
       expect(posted(last, 'syncRequest')[0], 'the remaining writes').to.deep.include({ to: [2] });
       expect(posted(last, 'receipt')[0]!.message.fetched).to.deep.equal([[2, 1, 2]]);
     });
@@ -356,7 +289,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
       driver.reach(2);
       const [request] = posted(driver.receiveFromPeer(receipt([[2, 1, 1]], 2)), 'syncRequest');
       const end = { held: [], seen: [] };
-      const piece = { type: 'syncPiece', sync: request!.message.sync, piece: 0, run: new Uint8Array(), end };
+      const piece = { ...PIECE, sync: request!.message.sync, piece: 0, run: new Uint8Array(), end };
       expect(posted(driver.receiveFromPeer(piece), 'syncRequest')).to.deep.equal([]);
       expect(posted(driver.pass(2 * gossipMs), 'syncRequest')).to.have.length(1);
     });
@@ -377,23 +310,26 @@ describe('the eventual replica, exchanging writes with other servers', () => {
       expect(posted(driver.pass(gossipMs), 'syncRequest')).to.deep.equal([]);
       driver.receiveFromPeer(receipt([[2, 1, 1]], 3), 3);
       driver.pass(gossipMs);
-      driver.receiveFromPeer({ type: 'entries', runs: runsOf(two).slice(0, 1) });
+      driver.receiveFromPeer({ type: 'entries', runs: two.runs().slice(0, 1) });
       expect(posted(driver.pass(gossipMs), 'syncRequest')).to.deep.equal([]);
     });
 
     it('counts transferred writes as held only after the last piece', () => {
       const { driver, run, sync } = lacking();
-      const read = () =>
-        clientResponses(driver.receive({ type: 'read', id: 1, past: [2, 1], keys: ['k'] }, CLIENT))[0]!.type;
-      const first = driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 0, run: run[0]! });
+      const read = (last: number) =>
+        clientResponses(
+          driver.receive({ type: 'read', id: 1, past: [[2, 1, last]], keys: ['k'] }, CLIENT),
+        )[0]!.type;
+      const first = driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[0]! });
       expect(driver.server.value('k'), 'the version is stored').to.equal('k of 2');
-      expect(read(), 'but versions that supersede it may be missing').to.equal('behind');
+      expect(driver.server.state.held.ranges).to.deep.equal([]);
+      expect([read(1), read(2)], 'a read needs only applied writes').to.deep.equal(['values', 'behind']);
       expect(persisted(first)).to.have.length(1);
       expect(posted(first, 'syncNext')[0]).to.deep.include({ to: [2], when: 'durable' });
-      driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 1, run: run[1]! });
+      driver.receiveFromPeer({ ...PIECE, sync, piece: 1, run: run[1]! });
       const end = { held: [[2, 1, 3]], seen: [2, 3] };
-      const last = driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 2, run: run[2]!, end });
-      expect(read()).to.equal('values');
+      const last = driver.receiveFromPeer({ ...PIECE, sync, piece: 2, run: run[2]!, end });
+      expect(read(3)).to.equal('values');
       expect(driver.server.state.held.ranges).to.deep.equal([[2, 1, 3]]);
       expect(posted(last, 'receipt')[0]!.to, 'other servers may lack the writes too').to.deep.equal([2, 3]);
       driver.server.restart();
@@ -403,7 +339,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
 
     it('does not count transferred writes as held after a crash before the last piece', () => {
       const { driver, run, sync } = lacking();
-      driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 0, run: run[0]! });
+      driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[0]! });
       driver.server.writeBehind();
       driver.server.restart();
       expect(driver.server.state.held.ranges).to.deep.equal([]);
@@ -417,12 +353,99 @@ describe('the eventual replica, exchanging writes with other servers', () => {
         [0, sync + 1, 2],
         [0, sync, 3],
       ] as const) {
-        expect(
-          driver.receiveFromPeer({ type: 'syncPiece', sync: number, piece, run: run[0]! }, sender),
-        ).to.deep.equal([]);
+        expect(driver.receiveFromPeer({ ...PIECE, sync: number, piece, run: run[0]! }, sender)).to.deep.equal(
+          [],
+        );
       }
-      driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 0, run: run[0]! });
-      expect(driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 0, run: run[0]! })).to.deep.equal([]);
+      driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[0]! });
+      expect(driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[0]! })).to.deep.equal([]);
+    });
+
+    it('repeats the nonce of the first piece in its requests, and ignores a piece with another nonce', () => {
+      const { driver, run, sync } = lacking();
+      const [next] = posted(driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[0]! }), 'syncNext');
+      expect(next!.message).to.include({ nonce: PIECE.nonce, piece: 1, copy: 0 });
+      const end = { held: [[2, 1, 3]], seen: [2, 3] };
+      expect(driver.receiveFromPeer({ ...PIECE, nonce: 8, sync, piece: 1, run: run[2]!, end })).to.deep.equal(
+        [],
+      );
+      expect(driver.server.state.applied.ranges).to.deep.equal([[2, 1, 1]]);
+    });
+
+    it('requests another copy of a piece only after the source reports that it has sent the awaited copy', () => {
+      const { driver, run, sync } = lacking();
+      const copies = (effects: readonly Effect[]) =>
+        posted(effects, 'syncRequest').map(({ message }) => message.copy);
+      const report = { type: 'syncSent', sync, piece: 0, copy: 0 };
+      expect(copies(driver.pass(syncRetryMs)), 'the piece may be slow').to.deep.equal([0]);
+      expect(driver.receiveFromPeer({ ...report, piece: 1 }), 'another piece').to.deep.equal([]);
+      expect(copies(driver.receiveFromPeer(report))).to.deep.equal([1]);
+      expect(driver.receiveFromPeer(report), 'a second report of the lost copy').to.deep.equal([]);
+      const [next] = posted(driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[0]! }), 'syncNext');
+      expect(next!.message).to.include({ piece: 1, copy: 0 });
+    });
+
+    it('keeps a transfer while its source is a neighbour, and repeats the request with a bounded back-off', () => {
+      const { driver, sync } = lacking();
+      const askedAtMs: number[] = [];
+      for (let ms = syncRetryMs; ms <= 2 * SETTINGS.syncIdleMs; ms += syncRetryMs) {
+        for (const { message } of posted(driver.pass(syncRetryMs), 'syncRequest')) {
+          expect(message.sync).to.equal(sync);
+          askedAtMs.push(ms);
+        }
+      }
+      expect(askedAtMs.slice(0, 6)).to.deep.equal([250, 750, 1750, 3750, 5750, 7750]);
+    });
+
+    it('waits syncIdleMs for a lost source if no other neighbour has the writes, but reports that it is quiet', () => {
+      const { driver } = lacking();
+      driver.reach();
+      driver.pass(SETTINGS.syncIdleMs - syncRetryMs);
+      expect(driver.role.is('sync.fetching')).to.equal(true);
+      expect(driver.status().isQuiet).to.equal(true);
+      driver.pass(2 * SETTINGS.retryMsMax);
+      expect(driver.role.is('sync.idle')).to.equal(true);
+    });
+
+    it('waits longer before each change to another source, until a transfer completes', () => {
+      const driver = new ReplicaDriver();
+      let sync = 0;
+      const meetOnly = (source: number, last: number) => {
+        driver.reach(source);
+        let requests = posted(driver.receiveReceipt([[2, 1, last]], source), 'syncRequest');
+        let ms = 0;
+        for (; !requests.some(({ to }) => to.includes(source)); ms += syncRetryMs)
+          requests = posted(driver.pass(syncRetryMs), 'syncRequest');
+        sync = requests.at(-1)!.message.sync;
+        return ms;
+      };
+      expect([2, 3, 2, 3, 2].map((source) => meetOnly(source, 1))).to.deep.equal([0, 500, 750, 1750, 4000]);
+      const end = { held: [[2, 1, 1]], seen: [2, 1] };
+      driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: new Uint8Array(), end });
+      expect([3, 2].map((source) => meetOnly(source, 2))).to.deep.equal([0, 500]);
+    });
+
+    it('resumes an interrupted transfer after a restart, by listing the writes that it has applied', () => {
+      const { driver, run, sync } = lacking();
+      driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[1]! });
+      const restarted = driver.restart();
+      restarted.reach(2);
+      const [request] = posted(restarted.receiveReceipt([[2, 1, 3]]), 'syncRequest');
+      expect(request!.message.applied).to.deep.equal([[2, 2, 2]]);
+    });
+
+    it('counts the writes of an interrupted transfer as held once it knows that no neighbour holds them', () => {
+      const { driver, run, sync } = lacking();
+      for (const piece of [0, 1]) driver.receiveFromPeer({ ...PIECE, sync, piece, run: run[piece + 1]! });
+      const restarted = driver.restart();
+      const { held } = restarted.server.state;
+      restarted.reach(3);
+      restarted.pass(gossipMs);
+      expect(held.ranges, 'no neighbour has responded').to.deep.equal([]);
+      restarted.receiveReceipt([], 3);
+      restarted.receiveReceipt([[2, 1, 2]], 3);
+      restarted.pass(gossipMs);
+      expect(held.ranges, 'a transfer from server 3 can complete write 2').to.deep.equal([[2, 3, 3]]);
     });
 
     it('retries a piece request after a timeout, then switches to another neighbour', () => {
@@ -436,7 +459,7 @@ describe('the eventual replica, exchanging writes with other servers', () => {
 
     it('starts a new transfer after the source responds with syncGone', () => {
       const { driver, sync, run } = lacking();
-      driver.receiveFromPeer({ type: 'syncPiece', sync, piece: 0, run: run[0]! });
+      driver.receiveFromPeer({ ...PIECE, sync, piece: 0, run: run[0]! });
       driver.receiveFromPeer({ type: 'syncGone', sync });
       const [request] = posted(driver.pass(2 * gossipMs), 'syncRequest');
       expect(request!.message.sync).to.not.equal(sync);
@@ -451,16 +474,15 @@ describe('the eventual replica, exchanging writes with other servers', () => {
   });
 
   describe('after losing its journal', () => {
-    const SEEN = { type: 'seen', seen: [2, 7], isIgnorant: false };
+    const SEEN = { type: 'seen', seen: [2, 7], held: [2, 7], isIgnorant: false };
 
     it('delays client writes until another server reports which writes they must be ordered after', () => {
       const driver = new ReplicaDriver({}, [1, 2, 3], true);
       expect(clientResponses(driver.write(put('k')))).to.deep.equal([]);
       expect(clientResponses(driver.write(put('l'), { attachment: 'b' }))).to.deep.equal([]);
-      expect(posted(driver.reach(2), 'askSeen').map(({ to, when }) => [to, when])).to.deep.equal([
-        [[2], 'early'],
-      ]);
-      const effects = driver.receiveFromPeer(SEEN);
+      const requests = posted(driver.reach(2), 'askSeen');
+      expect(requests.map(({ to, when }) => [to, when])).to.deep.equal([[[2], 'early']]);
+      const effects = driver.receiveFromPeer({ ...SEEN, number: requests[0]!.message.number });
       expect(clientResponses(effects).map(({ type }) => type)).to.deep.equal(['written', 'written']);
       expect(driver.server.state.seen).to.deep.equal([1, 2, 2, 7]);
       driver.server.restart();
@@ -471,24 +493,21 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     it('keeps delaying client writes after a response from a learning server, until all members report that they are learning', () => {
       const driver = new ReplicaDriver({}, [1, 2, 3], true);
       driver.write(put('k'));
-      driver.reach(2, 3);
-      const learning = { type: 'seen', seen: [], isIgnorant: true };
+      const { number } = posted(driver.reach(2, 3), 'askSeen')[0]!.message;
+      const learning = { type: 'seen', seen: [], held: [], isIgnorant: true, number };
       expect(clientResponses(driver.receiveFromPeer(learning))).to.deep.equal([]);
       expect(clientResponses(driver.receiveFromPeer(learning, 3)), 'all members are learning').to.have.length(
         1,
       );
     });
 
-    it('ignores a seen response with the wrong request number, but accepts a legacy response without one', () => {
+    it('ignores a seen response with the wrong request number', () => {
       const driver = new ReplicaDriver({}, [1, 2, 3], true);
       driver.write(put('k'));
       const [request] = posted(driver.reach(2), 'askSeen');
       const { number } = request!.message;
-      expect(clientResponses(driver.receiveFromPeer({ ...SEEN, number: number! + 1 }))).to.deep.equal([]);
+      expect(clientResponses(driver.receiveFromPeer({ ...SEEN, number: number + 1 }))).to.deep.equal([]);
       expect(clientResponses(driver.receiveFromPeer({ ...SEEN, number }))).to.have.length(1);
-      const other = new ReplicaDriver({}, [1, 2, 3], true);
-      other.write(put('k'));
-      expect(clientResponses(other.receiveFromPeer(SEEN))).to.have.length(1);
     });
 
     it('accepts client writes after learnMs if no server responds', () => {
@@ -501,40 +520,20 @@ describe('the eventual replica, exchanging writes with other servers', () => {
     it('responds to askSeen with its seen clock and whether it is learning itself', () => {
       const driver = new ReplicaDriver();
       driver.reach(2);
-      driver.receiveFromPeer({ type: 'entries', runs: runsOf(writer(3, 'k')).slice(0, 1) });
+      driver.receiveFromPeer({ type: 'entries', runs: writer(3, 'k').runs().slice(0, 1) });
       const effects = driver.receiveFromPeer({ type: 'askSeen', number: 5 });
       expect(posted(effects, 'seen')[0]!.message).to.deep.include({
         seen: [3, 1],
+        held: [3, 1],
         isIgnorant: false,
         number: 5,
       });
       expect(persisted(effects), 'the reported writes are persisted').to.have.length(1);
       const learning = new ReplicaDriver({}, [1, 2, 3], true);
       learning.reach(2);
-      expect(posted(learning.receiveFromPeer({ type: 'askSeen' }), 'seen')[0]!.message.isIgnorant).to.equal(
-        true,
-      );
+      expect(
+        posted(learning.receiveFromPeer({ type: 'askSeen', number: 5 }), 'seen')[0]!.message.isIgnorant,
+      ).to.equal(true);
     });
-  });
-
-  it('spawns one syncSender per requesting server, and replaces it when that server starts a new transfer', () => {
-    const driver = new ReplicaDriver();
-    driver.reach(2, 3);
-    driver.write(put('k'));
-    const effects = driver.receiveFromPeer({ type: 'syncRequest', sync: 5, held: [] });
-    expect(effects.map(({ effect }) => effect)).to.deep.equal(['stop', 'spawn']);
-    expect(
-      sent(driver.receiveFromPeer({ type: 'syncNext', sync: 5, piece: 1 })).map(([to]) => to),
-    ).to.deep.equal(['1/syncSender/2']);
-    expect(
-      driver.receiveFromPeer({ type: 'syncRequest', sync: 6, held: [] }).map(({ effect }) => effect),
-    ).to.deep.equal(['stop', 'spawn']);
-    expect(
-      posted(driver.receiveFromPeer({ type: 'syncNext', sync: 5, piece: 1 }), 'syncGone'),
-    ).to.have.length(1);
-    driver.receive({ type: 'done', output: undefined }, '1/syncSender/2');
-    expect(
-      posted(driver.receiveFromPeer({ type: 'syncNext', sync: 6, piece: 1 }), 'syncGone'),
-    ).to.have.length(1);
   });
 });

@@ -1,10 +1,15 @@
 import { expect } from 'chai';
 import { pack } from '../../../../actors/encoding/codec.ts';
 import { RECORD_BYTES_MAX } from '../../../../actors/encoding/packed-writes.ts';
-import { VALUE_BYTES_MAX } from '../../../../machines/eventual/encoding/operations.ts';
-import { RunWriter } from '../../../../machines/eventual/encoding/run.ts';
+import { packOperations, VALUE_BYTES_MAX } from '../../../../machines/eventual/encoding/operations.ts';
+import { RunReader, RunWriter } from '../../../../machines/eventual/encoding/run.ts';
 import { loadServerRecords } from '../../../../machines/eventual/replica/records.ts';
-import { heldByAll } from '../../../../machines/eventual/versions/causality.ts';
+import {
+  compareVersions,
+  type DottedVersion,
+  heldByAll,
+  obsoletes,
+} from '../../../../machines/eventual/versions/causality.ts';
 import { originOf } from '../../../../machines/eventual/versions/origin.ts';
 import { mergeSessions, NEW_SESSION, type Session } from '../../../../machines/eventual/versions/session.ts';
 import { counterOf, covers } from '../../../../machines/eventual/versions/vector-clock.ts';
@@ -69,9 +74,7 @@ function play(steps: readonly Step[]): TestServer[] {
     }
     const before = sessions[action.session]!;
     const response =
-      action.do === 'write'
-        ? here.put(action.key, action.value, before)
-        : here.state.versions.read(action.key);
+      action.do === 'write' ? here.put(action.key, action.value, before) : here.read([action.key], before);
     sessions[action.session] = mergeSessions(before, response);
   }
   return servers;
@@ -82,6 +85,29 @@ function versionsOf({ state }: TestServer): string[] {
   const { origins, counters, keys } = state.versions.index.notIn(new WriteSet());
   return keys.map((name, at) => `${name} ${origins[at]} ${counters[at]}`);
 }
+
+/** Lists the versions that the servers have written, with their keys. */
+function writtenBy(servers: readonly TestServer[]): (DottedVersion & { readonly key: string })[] {
+  const versions = [];
+  for (const run of servers.flatMap((one) => one.runs())) {
+    for (const reader = new RunReader(run); reader.next(); ) {
+      const { origin, counter, isTombstone, context } = reader;
+      versions.push({ origin, counter, isTombstone, context, key: reader.key });
+    }
+  }
+  return versions;
+}
+
+/** Calls `check` with all versions that the servers have written, for many generated histories. */
+function forAllHistories(check: (versions: ReturnType<typeof writtenBy>) => void): void {
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 50, size: 'max' }), (steps) => check(writtenBy(play(steps)))),
+    { numRuns: 200 },
+  );
+}
+
+/** A session that has written at server 9. No other server has that write. */
+const LOST: Session = { order: [9, 1], past: [[9, 1, 1]] };
 
 describe('ServerState', () => {
   it('converges on servers that receive the same writes, regardless of order and duplicates', () => {
@@ -110,8 +136,10 @@ describe('ServerState', () => {
           const other = decoded[index]!;
           expect(versionsOf(plain).map((version) => `é${version}`)).to.deep.equal(versionsOf(other));
           expect(plain.state.versions.digests).to.deep.equal(other.state.versions.digests);
-          for (const name of KEYS)
-            expect(plain.state.versions.read(name)).to.deep.equal(other.state.versions.read(`é${name}`));
+          for (const name of KEYS) {
+            expect(plain.value(name)).to.equal(other.value(`é${name}`));
+            expect(plain.read([name])).to.deep.equal(other.read([`é${name}`]));
+          }
         });
       }),
       { numRuns: 300 },
@@ -130,20 +158,168 @@ describe('ServerState', () => {
     expect(versionsOf(two!)).to.deep.equal(['k 0 2']);
   });
 
-  it('stores a tombstone beside concurrent puts, and hides only the puts of lower servers', () => {
+  it('keeps showing a put that a delete had not seen, before and after the tombstone is removed', () => {
     const [low, high] = [new TestServer(1), new TestServer(2)];
     low.put('k', 'put');
     high.put('k', undefined);
     low.receiveFrom(high);
     high.receiveFrom(low);
-    expect([low.value('k'), high.value('k')]).to.deep.equal([undefined, undefined]);
-    expect(low.state.versions.keys).to.equal(0);
-    expect([...low.state.versions.tombstones]).to.deep.equal(['k']);
+    expect([low.value('k'), high.value('k')]).to.deep.equal(['put', 'put']);
+    expect(low.state.versions).to.include({ keys: 1, tombstones: 1 });
     const other = new TestServer(3);
     other.put('k', 'of a higher one');
     low.receiveFrom(other);
     expect(low.value('k')).to.equal('of a higher one');
     expect(versionsOf(low)).to.have.length(3);
+    high.collect();
+    expect([versionsOf(high), high.values()]).to.deep.equal([['k 1 1'], { k: 'put' }]);
+  });
+
+  it('does not show a value again after the value that had replaced it is overwritten', () => {
+    const [low, middle, high] = [new TestServer(1), new TestServer(2), new TestServer(3)];
+    middle.put('k', 'blue');
+    high.put('k', 'red');
+    middle.receiveFrom(high);
+    expect(middle.value('k')).to.equal('red');
+    low.receiveFrom(high);
+    low.put('k', 'green');
+    middle.receiveFrom(low);
+    expect(middle.value('k')).to.equal('green');
+  });
+
+  it('arbitrates in a total order in which every write wins over its causal predecessors', () => {
+    forAllHistories((versions) => {
+      const sorted = versions.toSorted(compareVersions);
+      const isOrdered = sorted.every((later, at) =>
+        sorted
+          .slice(0, at)
+          .every((earlier) => compareVersions(later, earlier) > 0 && compareVersions(earlier, later) < 0),
+      );
+      expect(isOrdered, 'a total order').to.equal(true);
+      const precedes = (a: DottedVersion, b: DottedVersion) =>
+        a.origin === b.origin ? a.counter < b.counter : a.counter <= counterOf(b.context.order, a.origin);
+      const isCausal = sorted.every((later, at) =>
+        sorted.slice(0, at).every((earlier) => !precedes(later, earlier)),
+      );
+      expect(isCausal, 'respects causality').to.equal(true);
+    });
+  });
+
+  describe('after it has seen a write that it lacks', () => {
+    function afterLostWrite(): TestServer {
+      const here = new TestServer(1);
+      here.put('of the traveller', 1, LOST);
+      return here;
+    }
+
+    it("removes the tombstones of other sessions, but not those of the lost write's session", () => {
+      const here = afterLostWrite();
+      here.put('k', undefined);
+      here.put('l', undefined, LOST);
+      expect(here.collect()).to.equal(1);
+      expect(versionsOf(here)).to.deep.equal(['of the traveller 1 1', 'l 1 3']);
+    });
+
+    it('supersedes the missing write only for a session that may know it', () => {
+      const [here, far] = [afterLostWrite(), new TestServer(9)];
+      far.write([
+        { key: 'k', value: 'far' },
+        { key: 'l', value: 'far' },
+      ]);
+      here.put('l', undefined, { order: [9, 2], past: [[9, 2, 2]] });
+      here.put('k', undefined);
+      here.receiveFrom(far);
+      expect([here.value('k'), here.value('l')]).to.deep.equal(['far', undefined]);
+    });
+
+    it('supersedes all writes of the server that it has learned from, until it has caught up', () => {
+      const [here, far] = [new TestServer(1), new TestServer(9)];
+      far.put('k', 'old');
+      here.state.follow(far.state.seen, far.state.held.clock);
+      here.put('k', undefined);
+      here.receiveFrom(far);
+      expect(here.values()).to.deep.equal({});
+    });
+
+    it("supersedes what another client's write to the key has superseded, even within one batch", () => {
+      const [here, far] = [afterLostWrite(), new TestServer(9)];
+      far.put('k', 'far');
+      here.state.write([
+        { operations: packOperations([{ key: 'l', value: 1 }]), session: NEW_SESSION },
+        { operations: packOperations([{ key: 'k', value: 'replaces far' }]), session: LOST },
+        { operations: packOperations([{ key: 'k', value: undefined }]), session: NEW_SESSION },
+      ]);
+      here.receiveFrom(far);
+      expect(here.value('k')).to.equal(undefined);
+    });
+
+    it('keeps superseding transitive for each key', () => {
+      let limited = 0;
+      forAllHistories((versions) => {
+        limited += versions.filter(({ context }) => context.limit.length > 0).length;
+        for (const a of versions) {
+          const ofKey = versions.filter((other) => other.key === a.key);
+          for (const b of ofKey.filter((other) => obsoletes(a, other)))
+            expect(ofKey.filter((c) => obsoletes(b, c) && !obsoletes(a, c))).to.deep.equal([]);
+        }
+      });
+      expect(limited, 'writes with a limited context').to.be.above(0);
+    });
+  });
+
+  describe('a read', () => {
+    it("orders the session's next write after all siblings, but makes it depend only on the visible one", () => {
+      const [low, high] = [new TestServer(1), new TestServer(2)];
+      low.put('k', 'hidden');
+      high.put('earlier', 1);
+      high.put('k', 'visible', { order: [0, 4], past: [[0, 4, 4]] });
+      low.receiveFrom(high);
+      expect(low.read(['k'])).to.deep.equal({ order: [0, 4, 1, 1, 2, 2], past: [[2, 2, 2]] });
+    });
+
+    it('depends on the removed tombstones if a key is absent, also after a restart', () => {
+      const here = new TestServer(1);
+      here.put('gone', 1);
+      here.put('gone', undefined);
+      here.put('k', 1);
+      expect(here.read(['gone']).past).to.deep.equal([[1, 2, 2]]);
+      here.collect();
+      here.writeBehind();
+      here.restart();
+      expect(here.read(['gone']).past).to.deep.equal([[1, 1, 2]]);
+      expect(here.read(['k']).past, 'a key with a value').to.deep.equal([[1, 3, 3]]);
+    });
+
+    for (const arrival of ['before', 'after'] as const) {
+      it(`depends on a removed tombstone if a concurrent put has arrived ${arrival} the removal`, () => {
+        const [low, high] = [new TestServer(1), new TestServer(2)];
+        low.put('k', 'survives');
+        high.put('k', 'would win');
+        high.put('k', undefined);
+        if (arrival === 'before') high.receiveFrom(low);
+        high.collect();
+        high.receiveFrom(low);
+        high.writeBehind();
+        high.restart();
+        expect(high.state.versions.tombstones).to.equal(0);
+        expect(high.read(['k']).past).to.deep.equal([
+          [1, 1, 1],
+          [2, 1, 2],
+        ]);
+      });
+    }
+
+    it('depends on the floor of a comparison, whose tombstones it has never seen', () => {
+      const [here, other] = [new TestServer(1), new TestServer(2)];
+      here.put('k', 'survives');
+      other.put('k', undefined);
+      other.collect();
+      here.syncWith(other);
+      expect(here.read(['k']).past).to.deep.equal([
+        [1, 1, 1],
+        [2, 1, 1],
+      ]);
+    });
   });
 
   describe('the causal order', () => {
@@ -186,13 +362,13 @@ describe('ServerState', () => {
       const [far, near] = [new TestServer(1), new TestServer(2)];
       const traveller = far.put('far', 1);
       const after = near.put('near', 2, traveller);
-      expect(after).to.deep.equal({ order: [1, 1, 2, 1], past: [1, 1, 2, 1] });
+      expect(after).to.deep.equal({ order: [1, 1, 2, 1], past: [[2, 1, 1]] });
       expect(near.state.held.clock).to.deep.equal([2, 1]);
       const local = near.put('mine', 3);
       expect(local.order, 'ordered after everything that the server has seen').to.deep.equal([1, 1, 2, 2]);
-      expect(local.past, 'but depends only on its own session').to.deep.equal([2, 2]);
-      expect(near.state.held.covers(local.past)).to.equal(true);
-      expect(near.state.held.covers(after.past)).to.equal(false);
+      expect(local.past, 'but depends only on its own session').to.deep.equal([[2, 2, 2]]);
+      expect(near.state.held.includesRanges(local.past)).to.equal(true);
+      expect(near.state.held.includesRanges(mergeSessions(traveller, after).past)).to.equal(false);
     });
   });
 
@@ -235,7 +411,7 @@ describe('ServerState', () => {
       );
     });
 
-    it('keeps only the journal records that the store or another server may still need', () => {
+    it('keeps only the journal records whose changes are not in the store', () => {
       const [here, other] = [new TestServer(1), new TestServer(2)];
       for (let round = 0; round < 20; round++) {
         here.put('k', round);
@@ -243,17 +419,12 @@ describe('ServerState', () => {
         here.receiveFrom(other);
         here.persist();
       }
-      const before = here.journal.disk.size;
       here.writeBehind();
-      here.put('k', 'new');
-      here.writeBehind();
-      expect(here.journal.disk.size, 'the log records remain').to.be.within(21, before);
-      here.state.log.acknowledged(21);
+      expect(here.journal.disk.size, 'the self record').to.equal(1);
       here.put('k', 'newer');
-      here.writeBehind();
       expect(here.journal.disk.size, 'the self record and the last write').to.equal(2);
       here.restart();
-      expect(here.state.log.size).to.equal(1);
+      expect([here.state.log.size, here.state.acknowledged]).to.deep.equal([0, 0]);
       expect(here.values()).to.deep.equal({ k: 'newer', l: 19 });
     });
 
@@ -286,9 +457,76 @@ describe('ServerState', () => {
         origin: 1,
         unsure: [],
         written: 0,
+        floor: [1, 1],
+        contested: [],
+        acknowledged: undefined,
       });
       here.restart();
-      expect([here.values(), here.state.isUncertain]).to.deep.equal([{ k: 1 }, false]);
+      expect([here.values(), here.state.acknowledged]).to.deep.equal([{ k: 1 }, 1]);
+    });
+
+    it('counts the log records of a legacy journal as unacknowledged, even if the store has their writes', () => {
+      const here = new TestServer(1);
+      for (const value of [1, 2, 3]) here.put('k', value);
+      here.writeBehind();
+      here.journal.commit(here.state.logRecords(here.state.log.between(2, 3)), () => {});
+      here.store.commit([{ key: ['state'], value: pack([[[1, 1, 3]], [1, 3], 1, [], 1]) }], () => {});
+      here.restart();
+      expect(here.state).to.include({ counter: 3, acknowledged: 1 });
+      expect(here.values()).to.deep.equal({ k: 3 });
+    });
+
+    it('counts the stored versions that a legacy state record does not list as applied', () => {
+      const [here, other] = [new TestServer(1), new TestServer(2)];
+      other.put('k', 1);
+      here.state.applyVersions(other.runs()[0]!);
+      here.writeBehind();
+      here.store.commit([{ key: ['state'], value: pack([[], [2, 1]]) }], () => {});
+      here.restart();
+      expect([here.state.held.ranges, here.state.applied.ranges]).to.deep.equal([[], [[2, 1, 1]]]);
+    });
+
+    it('assumes that any write of a legacy redo record may be a removed tombstone', () => {
+      for (const dropped of [[], [[[1, 1, 1]]]]) {
+        const here = new TestServer(1);
+        here.put('k', 1);
+        here.journal.commit(
+          [{ key: ['redo', 1], value: pack([['held', [[2, 1, 4]], [2, 4], ...dropped]]) }],
+          () => {},
+        );
+        here.restart();
+        expect([here.state.held.upTo(2), here.state.floor]).to.deep.equal([4, [2, 4]]);
+        expect(here.value('k')).to.equal(dropped.length === 0 ? 1 : undefined);
+      }
+    });
+
+    it("ignores the second clock of a legacy version, which was its session's past", () => {
+      const [here, other] = [new TestServer(1), new TestServer(2)];
+      other.put('earlier', 1);
+      other.put('k', 'superseded');
+      const operation = Buffer.from(packOperations([{ key: 'k', value: 'legacy' }]));
+      const run = new RunWriter();
+      run.add(1, 1, { order: [2, 2], limit: [2, 1] }, operation, 0, operation.byteLength);
+      here.journal.commit([{ key: ['log', 1], value: run.take() }], () => {});
+      here.restart();
+      here.writeBehind();
+      here.restart();
+      here.receiveFrom(other);
+      expect(versionsOf(here)).to.deep.equal(['k 1 1', 'earlier 2 1']);
+      expect(here.read(['k']).past).to.deep.equal([[1, 1, 1]]);
+    });
+
+    it('still knows the superseded writes of an unfinished transfer, and keeps them as held once they are adopted', () => {
+      const [here, other] = [new TestServer(1), new TestServer(2)];
+      for (const value of [1, 2, 3]) other.put('k', value);
+      for (const run of other.runs()) here.state.applyVersions(run);
+      here.writeBehind();
+      here.restart();
+      expect([here.state.held.ranges, here.state.applied.ranges]).to.deep.equal([[], [[2, 1, 3]]]);
+      here.state.holdAppliedExcept(new WriteSet([[2, 1, 1]]));
+      here.persist();
+      here.restart();
+      expect(here.state.held.ranges).to.deep.equal([[2, 2, 3]]);
     });
 
     it('rejects a corrupt record with an error that names it', () => {
@@ -320,9 +558,9 @@ describe('ServerState', () => {
       a.put('k', 1);
       a.put('k', undefined);
       b.receiveFrom(a);
-      expect(b.state.collect(stableOf(b, a))).to.equal(1);
+      b.collect(stableOf(b, a));
       expect(versionsOf(b)).to.deep.equal([]);
-      expect(b.state.versions.tombstones.size).to.equal(0);
+      expect(b.state.versions.tombstones).to.equal(0);
       b.receiveFrom(a);
       expect(versionsOf(b), 'after a duplicate delivery').to.deep.equal([]);
       b.writeBehind();
@@ -331,27 +569,28 @@ describe('ServerState', () => {
       expect(versionsOf(b), 'after a restart').to.deep.equal([]);
     });
 
-    it('keeps a tombstone that a server lacks, or that has a concurrent sibling', () => {
+    it('keeps a tombstone that a server lacks, and then removes it even beside a concurrent put', () => {
       const [a, b, c] = [new TestServer(1), new TestServer(2), new TestServer(3)];
       a.put('k', undefined);
       b.put('k', 'concurrent');
       a.receiveFrom(b);
       b.receiveFrom(a);
-      expect(a.state.collect(stableOf(a, b, c)), 'c lacks the tombstone').to.equal(0);
+      a.collect(stableOf(a, b, c));
+      expect(versionsOf(a), 'c lacks the tombstone').to.have.length(2);
       c.receiveFrom(a);
       c.receiveFrom(b);
-      expect(a.state.collect(stableOf(a, b, c)), 'the tombstone has a sibling').to.equal(0);
-      expect(versionsOf(a)).to.have.length(2);
+      a.collect(stableOf(a, b, c));
+      expect(versionsOf(a)).to.deep.equal(['k 2 1']);
     });
 
     it('orders a new write after a collected tombstone, even at a server that never stored it', () => {
       const [high, low, late] = [new TestServer(9), new TestServer(1), new TestServer(2)];
       high.put('k', undefined);
       low.receiveFrom(high);
-      low.state.collect(stableOf(low, high));
+      low.collect(stableOf(low, high));
       expect(versionsOf(low)).to.deep.equal([]);
       // The transfer carries no version. It only marks the write as held.
-      late.state.completeSync(low.state.held.ranges, low.state.seen, new WriteSet());
+      late.syncWith(low);
       late.put('k', 'new');
       for (const server of [high, low]) server.receiveFrom(late);
       expect([high.value('k'), low.value('k')]).to.deep.equal(['new', 'new']);
@@ -369,14 +608,15 @@ describe('ServerState', () => {
       b.receiveFrom(a);
       b.persist();
       // Both servers hold all writes that this clock covers.
-      expect(a.state.collect([1, 1, 2, 2])).to.equal(1);
+      a.collect([1, 1, 2, 2]);
+      expect(a.state.versions.tombstones).to.equal(0);
       b.loseJournal(originOf(2, 5));
       expect(b.values(), 'the contents of the store').to.deep.equal({
         gone: 'old',
         stays: 'same',
         alone: 'with b',
       });
-      expect(b.state.held.isEmpty).to.equal(true);
+      expect(b.state.held.ranges, 'the store is a valid old state').to.deep.equal([[2, 1, 3]]);
       for (const when of ['at once', 'after a restart', 'after another'] as const) {
         if (when === 'at once') b.syncWith(a);
         else b.restart();
@@ -388,60 +628,53 @@ describe('ServerState', () => {
       expect(a.values(), 'the write that only b had').to.deep.equal({ stays: 'same', alone: 'with b' });
     });
 
-    describe('when a server loses the store that had a tombstone', () => {
+    describe('when a server loses its store', () => {
       /**
-       * Server 2 writes `gone` and `alone`, then loses its store. Server 1 has deleted `gone` and collected
+       * The journal of server 2 still has its puts of `gone` and `alone`. Server 1 has deleted `gone` and removed
        * the tombstone.
        */
-      function withoutStore(): { readonly a: TestServer; readonly b: TestServer } {
+      function beforeLoss(): { readonly a: TestServer; readonly b: TestServer } {
         const [a, b] = [new TestServer(1), new TestServer(2)];
+        b.put('lost', 'with the store');
+        b.writeBehind();
         b.put('gone', 'old');
         a.receiveFrom(b);
         b.put('alone', 'with b');
         a.put('gone', undefined);
-        b.receiveFrom(a);
-        b.writeBehind();
-        expect(a.state.collect([1, 1, 2, 1])).to.equal(1);
-        b.loseStore(originOf(2, 5));
+        a.collect();
+        expect(a.state.versions.tombstones).to.equal(0);
         return { a, b };
       }
 
-      it('does not count the versions in its journal as held, and drops the deleted one after a transfer', () => {
-        const { a, b } = withoutStore();
+      it('holds the writes in its journal, and drops the deleted one after a transfer', () => {
+        const { a, b } = beforeLoss();
+        b.loseStore(originOf(2, 5));
         expect(b.values()).to.deep.equal({ gone: 'old', alone: 'with b' });
-        expect([b.state.held.isEmpty, b.state.isUncertain]).to.deep.equal([true, true]);
-        b.persist();
         b.writeBehind();
         b.restart();
-        expect(
-          [b.state.held.isEmpty, b.state.isUncertain],
-          'still unconfirmed after a restart',
-        ).to.deep.equal([true, true]);
+        expect(b.state.held.ranges).to.deep.equal([[2, 2, 3]]);
         b.syncWith(a);
-        expect(b.values()).to.deep.equal({ alone: 'with b' });
-        expect(b.state.isUncertain).to.equal(false);
         a.syncWith(b);
-        expect(a.values()).to.deep.equal({ alone: 'with b' });
+        for (const one of [a, b])
+          expect(one.values()).to.deep.equal({ lost: 'with the store', alone: 'with b' });
       });
 
-      it('leaves versions unconfirmed after a transfer from a partial server that lacks them', () => {
-        const { a, b } = withoutStore();
-        b.syncWith(new TestServer(3), true);
-        expect([b.state.held.isEmpty, b.state.isUncertain]).to.deep.equal([true, true]);
-        b.syncWith(a, true);
-        expect(b.values(), 'a deletion that the partial server holds still applies').to.deep.equal({
-          alone: 'with b',
-        });
-        expect(b.state.isUncertain, 'a write that the partial server lacks stays unconfirmed').to.equal(true);
-        b.state.confirmAll();
-        expect(b.state.held.clock).to.deep.equal([1, 1, 2, 2]);
+      it('does not count the end of a transfer in its journal, because the store had the versions', () => {
+        const { a, b } = beforeLoss();
+        b.state.applyVersions(a.runs()[0]!);
+        b.writeBehind();
+        b.syncWith(a);
+        b.persist();
+        b.loseStore(originOf(2, 5));
+        expect([b.state.held.ranges, b.state.seen]).to.deep.equal([[], [1, 1, 2, 2]]);
       });
 
       it('counts an overwritten version as held after a transfer, because a session may depend on it', () => {
-        const { a, b } = withoutStore();
+        const { a, b } = beforeLoss();
+        b.loseStore(originOf(2, 5));
         b.put('alone', 'again');
         b.syncWith(a);
-        expect(b.state.held.covers([2, 2])).to.equal(true);
+        expect(b.state.held.covers([2, 3])).to.equal(true);
       });
     });
   });

@@ -7,22 +7,19 @@ import { RoleDriver } from '../../role-driver.ts';
 import { TestServer } from '../values.ts';
 import { posted } from './replica-driver.ts';
 
-const IDLE_MS = 1000;
-
 function sender(server: TestServer, theirs: WriteSet, pieceBytesMax = 1000) {
   const { state } = server;
   return new RoleDriver(syncSender, '1/syncSender/2', {
     server: 1,
     to: 2,
     sync: 5,
+    nonce: 7,
     state,
     theirs,
     list: state.versions.index.notIn(theirs),
-    held: state.held.ranges,
-    seen: state.seen,
+    end: { held: state.held.ranges, seen: state.seen },
     members: () => [1, 2],
     pieceBytesMax,
-    idleMs: IDLE_MS,
   });
 }
 
@@ -37,7 +34,15 @@ function pieceIn(effects: readonly Effect[]) {
   return { number, writes, end, run };
 }
 
-const next = (piece: number) => ({ type: 'syncNext', sender: 2, members: [], sync: 5, piece });
+const next = (piece: number, copy = 0) => ({
+  type: 'syncNext',
+  sender: 2,
+  members: [],
+  sync: 5,
+  nonce: 7,
+  piece,
+  copy,
+});
 
 describe('syncSender', () => {
   it('sends the missing current versions ordered by origin and counter, and the held writes in the last piece', () => {
@@ -59,16 +64,14 @@ describe('syncSender', () => {
     });
   });
 
-  it('sends one size-limited piece per request, and the same piece for a duplicate request', () => {
+  it('sends one size-limited piece per request, and the same piece for a request for another copy', () => {
     const one = new TestServer(1);
     for (const key of ['a', 'b', 'c', 'd', 'e']) one.put(key, 'x'.repeat(100));
     const role = sender(one, new WriteSet(), 150);
     const pieces = [pieceIn(role.started)];
     for (let piece = 1; pieces.at(-1)!.end === undefined; piece++) {
       pieces.push(pieceIn(role.receive(next(piece), '1/replica')));
-      expect(pieceIn(role.receive(next(piece), '1/replica')), 'a duplicate request').to.deep.equal(
-        pieces.at(-1),
-      );
+      expect(pieceIn(role.receive(next(piece, 1), '1/replica')), 'another copy').to.deep.equal(pieces.at(-1));
     }
     expect(pieces.map(({ writes }) => writes)).to.deep.equal([
       ['a 1.1', 'b 1.2'],
@@ -78,6 +81,19 @@ describe('syncSender', () => {
     expect(role.receive(next(9), '1/replica'), 'a request that skips pieces').to.deep.equal([]);
   });
 
+  it('responds with syncSent instead of the piece to a request for a copy that it has sent', () => {
+    const one = new TestServer(1);
+    one.put('a', 1);
+    const role = sender(one, new WriteSet());
+    const expectSent = (effects: readonly Effect[], copy: number) => {
+      expect(effects).to.have.length(1);
+      expect(posted(effects, 'syncSent')[0]!.message).to.include({ sync: 5, piece: 0, copy });
+    };
+    expectSent(role.receive(next(0), '1/replica'), 0);
+    expect(pieceIn(role.receive(next(0, 1), '1/replica')).writes).to.deep.equal(['a 1.1']);
+    for (const copy of [1, 0]) expectSent(role.receive(next(0, copy), '1/replica'), 1);
+  });
+
   it('sends the successor of a version that was superseded during the transfer', () => {
     const one = new TestServer(1);
     for (const key of ['a', 'b', 'c']) one.put(key, 'x'.repeat(100));
@@ -85,35 +101,22 @@ describe('syncSender', () => {
     one.put('b', 'new');
     one.put('c', undefined);
     expect(pieceIn(role.receive(next(1), '1/replica')).writes).to.deep.equal(['b 1.4', 'c 1.5']);
-    const [other] = [new TestServer(2)];
-    const { end, run } = pieceIn(role.receive(next(1), '1/replica'));
-    other.state.applyVersions(pieceIn(role.receive(next(0), '1/replica')).run);
+    const other = new TestServer(2);
+    const { end, run } = pieceIn(role.receive(next(1, 1), '1/replica'));
+    other.state.applyVersions(pieceIn(role.started).run);
     other.state.applyVersions(run);
-    other.state.completeSync(end!.held, end!.seen, new WriteSet([[1, 1, 5]]));
+    other.state.completeSync(end!, new WriteSet());
     expect(end!.held, 'the writes held when the transfer started').to.deep.equal([[1, 1, 3]]);
-    expect(other.state.held.ranges, 'including the successors that were sent').to.deep.equal([[1, 1, 5]]);
+    expect(other.state.applied.ranges, 'including the successors that were sent').to.deep.equal([[1, 1, 5]]);
     expect(other.value('b')).to.equal('new');
   });
 
-  it('keeps the boundaries of a resent piece even if its values have shrunk', () => {
+  it('resends a piece unchanged, although its values have grown', () => {
     const one = new TestServer(1);
     for (const key of ['a', 'b', 'c', 'd']) one.put(key, 'x'.repeat(100));
     const role = sender(one, new WriteSet(), 150);
-    one.put('a', 'short');
-    one.put('b', 'short');
-    expect(pieceIn(role.receive(next(0), '1/replica')).writes).to.deep.equal(['a 1.5', 'b 1.6']);
+    for (const key of ['a', 'b']) one.put(key, 'x'.repeat(10_000));
+    expect(pieceIn(role.receive(next(0, 1), '1/replica')).writes).to.deep.equal(['a 1.1', 'b 1.2']);
     expect(pieceIn(role.receive(next(1), '1/replica')).writes).to.deep.equal(['c 1.3', 'd 1.4']);
-  });
-
-  it('stops after idleMs without a request', () => {
-    const one = new TestServer(1);
-    one.put('a', 1);
-    const role = sender(one, new WriteSet());
-    role.pass(IDLE_MS - 1);
-    role.receive(next(0), '1/replica');
-    role.pass(IDLE_MS - 1);
-    expect(role.is('sending')).to.equal(true);
-    role.pass(1);
-    expect(role.is('closed')).to.equal(true);
   });
 });

@@ -12,11 +12,11 @@ const MEMBERS = [0, 1, 2, 3];
 const PROBE: PeerMessage = { type: 'probe', sender: 0, members: MEMBERS, number: 1 };
 
 /** Starts the router of server 0. */
-function routerOfZero() {
+function routerOfZero(settings = EVENTUAL_DEFAULTS) {
   const role = new RoleDriver(router, '0/router', {
     server: 0,
     members: MEMBERS,
-    settings: EVENTUAL_DEFAULTS,
+    settings,
   });
   const from = (server: number, message: Message & Record<string, unknown>) =>
     role.receive({ sender: server, members: MEMBERS, ...message }, `${server}/router`);
@@ -114,6 +114,25 @@ describe('the link-state router', () => {
     }
     expect(refreshes).to.be.within(3, linkStateTimeoutMs / linkStateRefreshMs + 1);
     expect(lost).to.deep.equal({});
+  });
+
+  it('keeps its routes if linkStateTimeoutMs is shorter than two hello intervals', () => {
+    const { role, hello, says } = routerOfZero({
+      ...EVENTUAL_DEFAULTS,
+      linkStateRefreshMs: helloMs / 4,
+      linkStateTimeoutMs: helloMs / 2,
+    });
+    hello(1, 0);
+    expect(topologies(says(1, [1, 1, 0]))).to.deep.equal([{ 1: 1 }]);
+    for (let sequence = 2; sequence < 10; sequence++) {
+      // The neighbour refreshes with each of its hellos, and one may arrive just after the next interval has begun.
+      const effects = [
+        ...role.pass((1 + (sequence % 2)) * helloMs),
+        ...hello(1, 0),
+        ...says(1, [1, sequence, 0]),
+      ];
+      expect(topologies(effects)).to.deep.equal([]);
+    }
   });
 
   it("sends a message for a neighbour directly to that neighbour's replica", () => {

@@ -82,4 +82,14 @@ describe('LinkStateTable', () => {
     expect(table.age(60, 100)).to.equal(true);
     expect([...table.links.keys()]).to.deep.equal([0, 2]);
   });
+
+  it('omits the servers beyond hopsMax', () => {
+    const chain = new Map([
+      [0, [1]],
+      [1, [0, 2]],
+      [2, [1, 3]],
+      [3, [2]],
+    ]);
+    expect([...shortestRoutes(0, chain, 2).keys()]).to.deep.equal([1, 2]);
+  });
 });

@@ -1,22 +1,28 @@
 import { expect } from 'chai';
 import {
   arbitrate,
-  contextOfWrite,
+  compareVersions,
   type DottedVersion,
+  dependenciesOfRead,
   isCollectable,
+  limitedContext,
   mergeSiblings,
   obsoletes,
-  sessionAfterRead,
 } from '../../../../machines/eventual/versions/causality.ts';
 import type { VectorClock } from '../../../../machines/eventual/versions/vector-clock.ts';
+import { WriteSet } from '../../../../machines/eventual/versions/write-set.ts';
 
 function put(
   origin: number,
   counter: number,
   order: VectorClock = [],
-  past: VectorClock = [],
+  limit: VectorClock = [],
 ): DottedVersion {
-  return { origin, counter, isTombstone: false, context: { order, past } };
+  return { origin, counter, isTombstone: false, context: { order, limit } };
+}
+
+function tombstone(origin: number, counter: number): DottedVersion {
+  return { ...put(origin, counter), isTombstone: true };
 }
 
 function merge(siblings: readonly DottedVersion[], incoming: DottedVersion) {
@@ -45,22 +51,36 @@ describe('the causality rules', () => {
     expect(arbitrate([put(1, 9), put(3, 1), put(2, 5)])).to.deep.equal(put(3, 1));
   });
 
-  it("order a reader's next write after all siblings, but make it depend only on the visible one", () => {
-    const visible = put(2, 1, [0, 4], [0, 2]);
-    const session = sessionAfterRead([put(1, 3), visible], visible);
-    expect(session).to.deep.equal({ order: [0, 4, 1, 3, 2, 1], past: [0, 2, 2, 1] });
-    expect(contextOfWrite(session, 2, [2, 1, 7, 1])).to.deep.equal({
-      order: [0, 4, 1, 3, 7, 1],
-      past: [0, 2],
-    });
+  it('let a write win over a concurrent write that one of its predecessors has beaten', () => {
+    const [middle, high, low] = [put(2, 1), put(3, 1), put(1, 1, [3, 1])];
+    expect(compareVersions(high, middle)).to.be.above(0);
+    expect(arbitrate([middle, low])).to.equal(low);
   });
 
-  it('collect a tombstone only if it has no siblings and is stable together with its predecessors', () => {
-    const tombstone = { ...put(1, 2, [2, 3]), isTombstone: true };
-    const stable = [1, 2, 2, 3, 3, 1];
-    expect(isCollectable([tombstone], stable)).to.equal(true);
-    expect(isCollectable([tombstone], [1, 2, 2, 2])).to.equal(false);
-    expect(isCollectable([tombstone, put(3, 1)], stable)).to.equal(false);
-    expect(isCollectable([put(1, 2)], stable)).to.equal(false);
+  it('make a put visible beside a concurrent tombstone of any server', () => {
+    expect(arbitrate([tombstone(3, 1), put(2, 1), tombstone(1, 1)])).to.deep.equal(put(2, 1));
+    expect(arbitrate([tombstone(3, 1), tombstone(1, 1)])).to.equal(undefined);
+  });
+
+  it('make a reader depend on the visible put and the tombstones, but not on hidden puts', () => {
+    const [hidden, visible, deleted] = [put(1, 3), put(2, 1), tombstone(3, 1)];
+    expect(dependenciesOfRead([hidden, visible, deleted], visible)).to.deep.equal([visible, deleted]);
+  });
+
+  it('limit a context to the held writes, the siblings, and the writes that those supersede', () => {
+    const context = limitedContext(1, [2, 9, 3, 9, 4, 9], [2, 2], [put(3, 5, [4, 3])]);
+    const version = { ...put(1, 8), context };
+    expect(context.order).to.deep.equal([2, 9, 3, 9, 4, 9]);
+    for (const dot of [put(1, 7), put(2, 2), put(3, 5), put(4, 3)])
+      expect(obsoletes(version, dot)).to.equal(true);
+    for (const dot of [put(2, 3), put(3, 6), put(4, 4)]) expect(obsoletes(version, dot)).to.equal(false);
+  });
+
+  it('collect a tombstone only if the server holds it and all writes that it supersedes', () => {
+    const isCollectableWith = (...held: readonly (readonly number[])[]) =>
+      isCollectable(tombstone(1, 2), [2, 3], new WriteSet(held));
+    expect(isCollectableWith([1, 1, 2], [2, 1, 3])).to.equal(true);
+    expect(isCollectableWith([1, 1, 2], [2, 1, 2])).to.equal(false);
+    expect(isCollectableWith([1, 2, 2], [2, 1, 3])).to.equal(false);
   });
 });

@@ -17,6 +17,23 @@ function writesOf(set: WriteSet): string[] {
     .sort();
 }
 
+type Range = readonly [origin: number, from: number, to: number];
+
+const range: fc.Arbitrary<Range> = fc
+  .tuple(fc.constantFrom(0, 3), fc.integer({ min: 1, max: 40 }), fc.nat(6))
+  .map(([origin, from, more]) => [origin, from, from + more]);
+
+function writesIn([origin, from, to]: Range): string[] {
+  return Array.from({ length: to - from + 1 }, (_, at) => `${origin} ${from + at}`);
+}
+
+/** Returns the writes of the ranges as a WriteSet and as a plain Set. */
+function bothOf(ranges: readonly Range[]): [WriteSet, Set<string>] {
+  const set = new WriteSet();
+  for (const one of ranges) set.add(...one);
+  return [set, new Set(ranges.flatMap(writesIn))];
+}
+
 describe('WriteSet', () => {
   it('contains exactly the added writes, regardless of their order', () => {
     const writes = fc.array(fc.tuple(fc.constantFrom(0, 3), fc.integer({ min: 1, max: 12 })));
@@ -35,6 +52,61 @@ describe('WriteSet', () => {
         expect(set.upTo(0)).to.equal(upTo);
       }),
     );
+  });
+
+  it('agrees with a plain Set after overlapping ranges are added in any order', () => {
+    fc.assert(
+      fc.property(fc.array(range), fc.array(range, { maxLength: 3 }), (ranges, others) => {
+        const [set, plain] = bothOf(ranges);
+        const [other, otherPlain] = bothOf(others);
+        expect(writesOf(set)).to.deep.equal([...plain].sort());
+        expect(isRanges(set.ranges)).to.equal(true);
+        for (const one of [...ranges, ...others])
+          expect(set.has(...one)).to.equal(writesIn(one).every((write) => plain.has(write)));
+        expect(set.includesRanges(other.ranges)).to.equal([...otherPlain].every((write) => plain.has(write)));
+        expect(writesOf(set.minus(other))).to.deep.equal(
+          [...plain].filter((write) => !otherPlain.has(write)).sort(),
+        );
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it('fills the first available gaps of each origin until few enough ranges remain', () => {
+    const ranges = fc.array(range, { maxLength: 20, size: 'max' });
+    fc.assert(
+      fc.property(ranges, fc.array(range), fc.integer({ min: 1, max: 4 }), (added, lacking, rangesMax) => {
+        const [set, plain] = bothOf(added);
+        const [everything] = bothOf([
+          [0, 1, 50],
+          [3, 1, 50],
+        ]);
+        const [lost, lostPlain] = bothOf(lacking);
+        for (const [origin, ...bounds] of set.ranges) {
+          const gaps: string[][] = [];
+          for (let at = 2; at < bounds.length; at += 2)
+            gaps.push(writesIn([origin!, bounds[at - 1]! + 1, bounds[at]! - 1]));
+          const fillable = gaps.filter((gap) => !gap.some((write) => lostPlain.has(write)));
+          for (const write of fillable.slice(0, Math.max(0, gaps.length + 1 - rangesMax)).flat())
+            plain.add(write);
+        }
+        set.fillGaps(rangesMax, everything.minus(lost));
+        expect(writesOf(set)).to.deep.equal([...plain].sort());
+        expect(isRanges(set.ranges)).to.equal(true);
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it('lists the first ranges of each origin', () => {
+    const set = new WriteSet([
+      [0, 1, 2, 4, 4, 6, 9],
+      [3, 5, 5],
+    ]);
+    expect(set.firstRanges(2)).to.deep.equal([
+      [0, 1, 2, 4, 4],
+      [3, 5, 5],
+    ]);
   });
 
   it('implements union, intersection, difference and inclusion', () => {

@@ -13,10 +13,10 @@ import { WriteOrder } from '../../../../src/client/eventual/write-order.ts';
 import { Gateway } from '../../../../src/client/gateway.ts';
 import { type Arrived, StageHost } from '../stage-host.ts';
 
-/** Returns a session whose version vectors cover the writes of one server. */
+/** Returns a session that covers the writes of one server. */
 const clockOf = (server: number, counter: number): Session => ({
   order: [server, counter],
-  past: [server, counter],
+  past: [[server, 1, counter]],
 });
 
 /** A test harness that connects clients to two fake servers. */
@@ -198,7 +198,7 @@ describe('EventualClient', () => {
     await stage.written(write as Arrived & { message: Write }, clockOf(0, 1));
     const [read, ...more] = await stage.reads();
     expect(more).to.deep.equal([]);
-    expect(read!.message).to.deep.include({ keys: ['a', 'b'], past: [0, 1] });
+    expect(read!.message).to.deep.include({ keys: ['a', 'b'], past: [[0, 1, 1]] });
     await stage.answer(read!, {
       type: 'values',
       id: read!.message.id,
@@ -218,7 +218,7 @@ describe('EventualClient', () => {
     await stage.answer(read!, { type: 'values', id, values: ['1', undefined], session: clockOf(1, 7) });
     expect(values.map(({ outcome }) => outcome)).to.deep.equal(['1', undefined, 'waits']);
     const [rest] = await stage.reads();
-    expect(rest!.message).to.deep.include({ keys: ['c'], past: [1, 7] });
+    expect(rest!.message).to.deep.include({ keys: ['c'], past: [[1, 1, 7]] });
   });
 
   it('fails a read with SYNOD_DEPENDENCY if the server is behind the session', async () => {
@@ -247,6 +247,40 @@ describe('EventualClient', () => {
     expect(write).to.include({ node: '1' });
     expect(write!.message).to.deep.include({ number: 1, session: clockOf(0, 1) });
     expect((write!.message as Write).attachment).not.to.equal(before!.message.attachment);
+  });
+
+  it('does not block the other clients of its old server after it has moved to a silent server', async () => {
+    const [mover, other] = [stage.client(), stage.client()];
+    void other.put('a', '1');
+    await stage.written((await stage.writes())[0]!, clockOf(0, 1));
+    stage.attaches = false;
+    void mover.moveTo(1);
+    void other.put('a', '2');
+    void mover.put('b', '1');
+    void other.put('a', '3');
+    expect((await stage.writes()).map(operationsOf)).to.deep.equal([puts(['a', '2']), puts(['a', '3'])]);
+  });
+
+  it('sends a write that follows a move to its current server', async () => {
+    const client = stage.client();
+    void client.moveTo(0);
+    void client.put('a', '1');
+    expect((await stage.writes(100)).map(operationsOf)).to.deep.equal([puts(['a', '1'])]);
+  });
+
+  it('names its previous attachment when it attaches to the same server again', async () => {
+    const client = stage.client();
+    stage.attaches = false;
+    const previous = [];
+    for (const [visit, server] of [0, 1, 0, 1, 0].entries()) {
+      if (visit > 0) void client.moveTo(server);
+      void client.put('a', '1');
+      const attach = (await stage.arrivals()).find((arrived) => isOf(arrived, 'attach'))!;
+      previous.push(attach.message.previous);
+      await stage.answer(attach, { type: 'attached', id: attach.message.id, attachment: `visit ${visit}` });
+      await stage.written((await stage.writes())[0]!, clockOf(server, visit + 1));
+    }
+    expect(previous).to.deep.equal([undefined, undefined, 'visit 0', 'visit 1', 'visit 2']);
   });
 
   it('fails calls immediately while its server is down or it has none, and recovers when the server restarts', async () => {
@@ -336,7 +370,7 @@ describe('EventualClient', () => {
     expect(late.outcome).to.equal('SYNOD_TIMEOUT');
     await stage.written(write!, clockOf(0, 1));
     void client.get('a');
-    expect((await stage.reads())[0]?.message.past).to.deep.equal([0, 1]);
+    expect((await stage.reads())[0]?.message.past).to.deep.equal([[0, 1, 1]]);
   });
 
   it('times out an unanswered read and continues with later calls', async () => {

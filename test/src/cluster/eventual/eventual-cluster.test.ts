@@ -26,6 +26,35 @@ async function entriesOf<Entry>(entries: AsyncIterable<Entry>): Promise<Entry[]>
 }
 
 describe('EventualCluster', () => {
+  it('sends large writes and responses only once over a slow link to a client', async () => {
+    const { cluster, world, drive, client } = await simulated({ nodes: 1 });
+    const anna = await client(0);
+    const [value, bytesPerMs] = [new Uint8Array(500_000), 200];
+    world.throttle('clients', '0', bytesPerMs);
+    world.throttle('0', 'clients', bytesPerMs);
+    const startMs = world.clock.now();
+    for (let round = 0; round < 3; round++) await drive(anna.put('large', value));
+    for (let round = 0; round < 3; round++) await drive(anna.get('large'));
+    expect(world.clock.now() - startMs).to.be.below((6.5 * value.length) / bytesPerMs);
+    await drive(cluster.close());
+  });
+
+  it('repeats large writes and reads that are lost', async () => {
+    const { cluster, world, drive, client } = await simulated({ nodes: 1 });
+    const anna = await client(0);
+    const value = 'x'.repeat(10_000);
+    await drive(anna.put('first', 1));
+    for (const call of [() => anna.put('large', value), () => anna.get('large')]) {
+      await drive(world.link('clients', '0', false));
+      const result = call();
+      await world.run(world.clock.now() + 1000);
+      await drive(world.link('clients', '0', true));
+      expect(await drive<unknown>(result)).to.be.oneOf([undefined, value]);
+    }
+    expect(await drive(anna.get('large'))).to.equal(value);
+    await drive(cluster.close());
+  });
+
   it('replicates puts and deletes to all servers by the time it has stabilized', async () => {
     const { cluster, drive, client, shown } = await simulated();
     const [anna, bob] = [await client(0), await client(2)];
@@ -135,6 +164,22 @@ describe('EventualCluster', () => {
     await drive(cluster.connect(0, 2));
     await drive(cluster.stabilize());
     expect(await drive(anna.get('k'))).to.equal('w');
+  });
+
+  it("does not delay a server's other clients when one client moves to an unresponsive server and writes at once", async () => {
+    const { cluster, world, drive, client } = await simulated({ nodes: 2 });
+    const [anna, bob] = [await client(0), await client(0)];
+    await drive(bob.put('k', 1));
+    await drive(cluster.disconnect('clients', 1));
+    const startMs = world.clock.now();
+    const [moved, before, away, after] = [anna.moveTo(1), bob.put('k', 2), anna.put('l', 1), bob.put('k', 3)];
+    const ofAnna = Promise.all([moved, away]);
+    await drive(Promise.all([before, after]));
+    expect(await drive(bob.get('k'))).to.equal(3);
+    expect(world.clock.now() - startMs).to.be.below(100);
+    await drive(cluster.connect('clients', 1));
+    await drive(ofAnna);
+    expect(await drive(anna.get('l'))).to.equal(1);
   });
 
   it('stabilizes each side of a partition, and times out if servers have not converged', async () => {

@@ -12,7 +12,7 @@ export function Versions({ nodes }: TableProps) {
     <NodeTable
       nodes={nodes}
       title="Replicas"
-      legend="The clock [0:2 1:1] covers two writes of server 0 and one of server 1. Versions side by side are concurrent, because neither clock covers the other. A read returns the filled one, from the highest server."
+      legend="The clock [0:2 1:1] covers two writes of server 0 and one of server 1. Versions side by side are concurrent, because neither clock covers the other. A read returns the filled one, whose clock is ahead for the highest server."
       columns={[...new Set(latest.map(({ key }) => key))].slice(0, COLUMNS_MAX).sort()}
       heading={(key) => (
         <span class="clipped" title={key}>

@@ -1,12 +1,14 @@
+import type { Origin } from '../../../../../machines/eventual/versions/origin.ts';
 import type { WriteSet } from '../../../../../machines/eventual/versions/write-set.ts';
 import { follows, nameOf, type Write } from '../../protocols/eventual/write-history.ts';
 import { Violation } from '../../violation.ts';
 
-const NAME = 'held versions are there';
-
 /**
- * Checks that for each write that a server holds, it stores that version or a successor. The server may
- * instead have no version of the key, if the last held write to it is a tombstone, which was then collected.
+ * Checks that a server's values follow from the writes that it holds. For each held put, the server stores that version
+ * or a successor, or holds a delete that supersedes it. And it stores no put that a held write supersedes. The
+ * removal of a tombstone is not journaled, so a superseded tombstone may return with a restart.
+ *
+ * @param writes All writes, with those of each origin in their order.
  */
 export function checkHeld(
   where: string,
@@ -14,24 +16,24 @@ export function checkHeld(
   held: WriteSet,
   versions: ReadonlyMap<string, readonly Write[]>,
 ): void {
-  const absent = new Map<string, Write[]>();
+  // A write supersedes the earlier ones of its origin, and all that they supersede.
+  const latest = new Map<string, Map<Origin, Write>>();
   for (const write of writes) {
     if (!held.has(write.origin, write.counter)) continue;
-    const kept = versions.get(write.key) ?? [];
-    if (kept.some((version) => version === write || follows(version, write))) continue;
-    if (kept.length > 0)
-      throw new Violation(
-        NAME,
-        `${where} holds ${nameOf(write)}, but stores neither it nor a successor, only ${kept.map(nameOf)}`,
-      );
-    const ofKey = absent.get(write.key);
-    if (ofKey === undefined) absent.set(write.key, [write]);
-    else ofKey.push(write);
+    latest.set(write.key, (latest.get(write.key) ?? new Map()).set(write.origin, write));
   }
-  for (const missing of absent.values()) {
-    const last = missing.reduce((latest, write) => (follows(write, latest) ? write : latest));
-    const isCollected = last.isTombstone && missing.every((write) => write === last || follows(last, write));
-    if (!isCollected)
-      throw new Violation(NAME, `${where} holds ${nameOf(last)}, but stores no version of that key`);
+  for (const [key, byOrigin] of latest) {
+    const kept = versions.get(key) ?? [];
+    const successors = [...kept, ...[...byOrigin.values()].filter(({ isTombstone }) => isTombstone)];
+    for (const write of byOrigin.values()) {
+      const superseded = kept.find((version) => !version.isTombstone && follows(write, version));
+      if (superseded !== undefined) {
+        const details = `${where} holds ${nameOf(write)}, but still stores ${nameOf(superseded)}`;
+        throw new Violation('superseded versions are gone', details);
+      }
+      if (successors.some((other) => other === write || follows(other, write))) continue;
+      const others = kept.length === 0 ? 'no version of that key' : `only ${kept.map(nameOf)}`;
+      throw new Violation('held versions are there', `${where} holds ${nameOf(write)}, but stores ${others}`);
+    }
   }
 }

@@ -1,10 +1,9 @@
-import { compareOrigins } from '../../../../../machines/eventual/versions/origin.ts';
-import { follows, nameOf, type Write } from '../../protocols/eventual/write-history.ts';
+import { follows, nameOf, type Write, winsOver } from '../../protocols/eventual/write-history.ts';
 import { Violation } from '../../violation.ts';
 
 /**
- * Checks that after convergence each key shows its last write in clock order. Among the writes without a
- * successor, that is the one from the highest server. `writes` are all writes that were not lost.
+ * Checks that after convergence each key shows the winner among its puts without a successor. `writes` are all writes
+ * that were not lost.
  */
 export function checkLast(writes: readonly Write[], shown: ReadonlyMap<string, unknown>): void {
   const last = new Map<string, Write[]>();
@@ -14,8 +13,9 @@ export function checkLast(writes: readonly Write[], shown: ReadonlyMap<string, u
     last.set(write.key, [...before.filter((other) => !follows(write, other)), write]);
   }
   for (const [key, candidates] of last) {
-    const winner = candidates.reduce((a, b) => (compareOrigins(b.origin, a.origin) > 0 ? b : a));
-    if (winner.value === shown.get(key)) continue;
+    const puts = candidates.filter(({ isTombstone }) => !isTombstone);
+    const winner = puts.find((put) => !puts.some((other) => winsOver(other, put)));
+    if (winner?.value === shown.get(key)) continue;
     const details = `${key} has the value ${String(shown.get(key))}, but its latest writes are ${candidates.map(nameOf)}`;
     throw new Violation('last by clock order', details);
   }

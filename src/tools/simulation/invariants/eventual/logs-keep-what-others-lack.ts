@@ -2,10 +2,7 @@ import type { Origin } from '../../../../../machines/eventual/versions/origin.ts
 import type { ServerDisk } from '../../protocols/eventual/server-disks.ts';
 import { Violation } from '../../violation.ts';
 
-/**
- * Checks that a server trims acknowledged writes from its write log only after all other members have
- * persisted them.
- */
+/** Checks that the other servers have persisted the writes that a server counts as acknowledged by them. */
 export function checkAcknowledged(
   node: string,
   origin: Origin,
@@ -13,10 +10,8 @@ export function checkAcknowledged(
   others: ReadonlyMap<string, ServerDisk>,
 ): void {
   for (const [member, { ever }] of others) {
-    for (let counter = first; counter <= last; counter++) {
-      if (ever.has(origin, counter)) continue;
-      const details = `${node} dropped ${origin}:${counter} from its write log, but ${member} lacks that write`;
-      throw new Violation('logs keep what others lack', details);
-    }
+    if (first > last || ever.has(origin, first, last)) continue;
+    const details = `${node} counts ${origin}:${first}-${last} as acknowledged, but ${member} lacks one of those writes`;
+    throw new Violation('logs keep what others lack', details);
   }
 }

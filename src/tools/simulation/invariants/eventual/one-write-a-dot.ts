@@ -31,6 +31,6 @@ export class OneWriteADot implements ServerDiskListener {
   }
 }
 
-function serialize({ key, value, order, past }: Write): string {
-  return JSON.stringify([key, value, order, past]);
+function serialize({ key, value, order, superseded }: Write): string {
+  return JSON.stringify([key, value, order, superseded]);
 }

@@ -5,14 +5,20 @@ import {
   withCounter,
 } from '../../../../../machines/eventual/versions/vector-clock.ts';
 import type { ServerDiskListener } from '../../protocols/eventual/server-disks.ts';
-import { nameOf, type Write, type WriteHistory } from '../../protocols/eventual/write-history.ts';
+import {
+  clockOf,
+  follows,
+  nameOf,
+  type Write,
+  type WriteHistory,
+} from '../../protocols/eventual/write-history.ts';
 import { Violation } from '../../violation.ts';
 
 const NAME = 'orders are transitive';
 
 /**
- * Checks that a clock that covers a write also covers the corresponding clock of that write. Otherwise the
- * surviving versions would depend on the order in which writes arrive. Also checks that every write that a
+ * Checks that a write that is ordered after another, or supersedes it, covers the corresponding clock of that write.
+ * Otherwise the surviving versions would depend on the order in which writes arrive. Also checks that every write that a
  * clock refers to was persisted.
  */
 export class OrdersAreTransitive implements ServerDiskListener {
@@ -26,15 +32,23 @@ export class OrdersAreTransitive implements ServerDiskListener {
     const [first] = writes;
     if (first === undefined) return;
     let before = this.#history.find(first.origin, first.counter - 1);
-    for (const write of writes) {
+    for (const [index, write] of writes.entries()) {
       if (before !== undefined) check(node, write, write.order, before, before.order);
-      for (const kind of ['order', 'past'] as const) this.#checkClock(node, write, kind);
+      this.#checkOrder(node, write);
+      const earlier = [
+        ...this.#history.ofKey(write.key),
+        ...writes.slice(0, index).filter(({ key }) => key === write.key),
+      ];
+      const superseded = withCounter(write.superseded, write.origin, write.counter);
+      for (const known of earlier)
+        if (follows(write, known)) check(node, write, superseded, known, known.superseded);
+      check(node, write, write.order, write, write.superseded);
       before = write;
     }
   }
 
-  #checkClock(node: string, write: Write, kind: 'order' | 'past'): void {
-    const clock = write[kind];
+  #checkOrder(node: string, write: Write): void {
+    const clock = write.order;
     for (let at = 0; at < clock.length; at += 2) {
       const known = this.#history.find(clock[at]!, clock[at + 1]!);
       if (known === undefined)
@@ -42,8 +56,7 @@ export class OrdersAreTransitive implements ServerDiskListener {
           NAME,
           `${node}: ${nameOf(write)} follows ${clock[at]}:${clock[at + 1]}, which was never persisted`,
         );
-      // The clock of a write omits its own origin, so add it.
-      check(node, write, withCounter(clock, write.origin, write.counter), known, known[kind]);
+      check(node, write, clockOf(write), known, known.order);
     }
   }
 }

@@ -3,20 +3,36 @@ import {
   mergeClocks,
   NO_CLOCK,
   type VectorClock,
-  withCounter,
 } from '../../../../../machines/eventual/versions/vector-clock.ts';
-import { follows, nameOf, type Write, type WriteHistory } from '../../protocols/eventual/write-history.ts';
+import {
+  clockOf,
+  follows,
+  nameOf,
+  type Write,
+  type WriteHistory,
+} from '../../protocols/eventual/write-history.ts';
 import { Violation } from '../../violation.ts';
 
+/** What a session has seen of one key. */
+interface KeyPast {
+  /** The puts that the session has made or read. */
+  readonly seen: Set<Write>;
+  /** The last of them. */
+  latest: Write | undefined;
+  /** Those that the session has seen deleted. */
+  readonly deleted: Set<Write>;
+}
+
 /**
- * Checks the session guarantees against the clocks of persisted writes. A put must follow, and depend on,
- * every write that its session has made or read. A get must not return a version that is superseded by one of
- * those writes or their dependencies.
+ * Checks the session guarantees against the clocks of persisted writes. A put must be ordered after every put that its
+ * session has made or read, and supersede those of its key. A get must not return a value that the session has seen
+ * replaced, unless the replacement was deleted by a write that had not seen the value.
  */
 export class SessionPast {
   readonly #session: string;
   readonly #history: WriteHistory;
-  #dependencies: VectorClock = NO_CLOCK;
+  readonly #keys = new Map<string, KeyPast>();
+  #order: VectorClock = NO_CLOCK;
 
   constructor(session: string, history: WriteHistory) {
     this.#session = session;
@@ -25,44 +41,63 @@ export class SessionPast {
 
   /** Checks and records an acknowledged put of the session. */
   put(write: Write): void {
-    for (const clock of [write.order, write.past]) {
-      if (covers(withCounter(clock, write.origin, write.counter), this.#dependencies)) continue;
-      const details = `${this.#session} put ${nameOf(write)}, which does not follow its past ${JSON.stringify(this.#dependencies)}`;
+    const survivor = [...this.#of(write.key).seen].find((known) => !follows(write, known));
+    if (survivor !== undefined || !covers(clockOf(write), this.#order)) {
+      const past = survivor === undefined ? JSON.stringify(this.#order) : nameOf(survivor);
+      const details = `${this.#session} put ${nameOf(write)}, which does not follow its past ${past}`;
       throw new Violation('writes follow their session', details);
     }
-    this.#dependOn(write);
+    this.#see(write);
+  }
+
+  /** Records an acknowledged delete of the session. */
+  deleted(key: string): void {
+    const { seen, deleted } = this.#of(key);
+    for (const put of seen) deleted.add(put);
   }
 
   /** Checks and records a get that returned a value. */
   read(write: Write): void {
-    const later = this.#dependenciesOf(write.key).find((known) => follows(known, write));
+    const { seen, latest, deleted } = this.#of(write.key);
+    const later = [...seen].find((known) => follows(known, write));
     if (later !== undefined) {
       const details = `${this.#session} read ${nameOf(write)}, but depends on its successor ${nameOf(later)}`;
       throw new Violation('no session is shown less', details);
     }
-    this.#dependOn(write);
+    if (deleted.has(write))
+      throw new Violation('no value returns', `${this.#session} read ${nameOf(write)} after it was deleted`);
+    if (seen.has(write) && latest !== write && !this.#deletesOf(latest!).some((one) => !follows(one, write)))
+      throw new Violation(
+        'no value returns',
+        `${this.#session} read ${nameOf(write)} again after ${nameOf(latest!)}`,
+      );
+    this.#see(write);
   }
 
-  /**
-   * Checks a get that found no value. If the session depends on puts of the key, there must be a delete that
-   * none of them supersedes.
-   */
+  /** Checks and records a get that found no value. A delete must supersede each put that the session has seen. */
   foundNothing(key: string): void {
-    const known = this.#dependenciesOf(key).filter(({ isTombstone }) => !isTombstone);
-    const deletes = this.#history.ofKey(key).filter(({ isTombstone }) => isTombstone);
-    if (known.length === 0 || deletes.some((one) => !known.some((put) => follows(put, one)))) return;
-    const details = `${this.#session} found no value for ${key}, but depends on ${known.map(nameOf)}`;
-    throw new Violation('no session is shown less', details);
+    const survivor = [...this.#of(key).seen].find((put) => this.#deletesOf(put).length === 0);
+    if (survivor !== undefined) {
+      const details = `${this.#session} found no value for ${key}, but depends on ${nameOf(survivor)}`;
+      throw new Violation('no session is shown less', details);
+    }
+    this.deleted(key);
   }
 
-  /** Returns the writes to a key that a server must hold before it serves a read of this session. */
-  #dependenciesOf(key: string): readonly Write[] {
-    return this.#history
-      .ofKey(key)
-      .filter(({ origin, counter }) => covers(this.#dependencies, [origin, counter]));
+  #deletesOf(put: Write): Write[] {
+    return this.#history.ofKey(put.key).filter((write) => write.isTombstone && follows(write, put));
   }
 
-  #dependOn({ origin, counter, past }: Write): void {
-    this.#dependencies = mergeClocks(this.#dependencies, withCounter(past, origin, counter));
+  #see(write: Write): void {
+    const past = this.#of(write.key);
+    past.seen.add(write);
+    past.latest = write;
+    this.#order = mergeClocks(this.#order, clockOf(write));
+  }
+
+  #of(key: string): KeyPast {
+    const past = this.#keys.get(key) ?? { seen: new Set(), latest: undefined, deleted: new Set() };
+    this.#keys.set(key, past);
+    return past;
   }
 }

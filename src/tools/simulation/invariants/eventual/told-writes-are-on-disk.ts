@@ -11,7 +11,7 @@ export interface AcceptedWrites {
 
 /**
  * Checks that a write is on its server's disk before it is acknowledged, and that it stays there. The journal
- * may drop a write only if the store has it, or if the disks have a successor.
+ * may drop a write only if the disks still hold it, or have a successor.
  */
 export class AcknowledgedWritesAreOnDisk implements ServerDiskListener {
   /** Keyed by the client's attachment and the number of its message. */
@@ -48,9 +48,12 @@ export class AcknowledgedWritesAreOnDisk implements ServerDiskListener {
   }
 
   dropped(node: string, writes: readonly Write[], disk: ServerDisk): void {
-    for (const write of writes) {
-      if (disk.stored.has(write.origin, write.counter)) continue;
-      const kept = disk.versions.get(write.key) ?? [];
+    const unstored = writes.filter(({ origin, counter }) => !disk.stored.has(origin, counter));
+    if (unstored.length === 0) return;
+    const { held, versions } = disk;
+    for (const write of unstored) {
+      if (held.has(write.origin, write.counter)) continue;
+      const kept = versions.get(write.key) ?? [];
       if (kept.some((other) => other === write || follows(other, write))) continue;
       throw new Violation(
         'told writes stay on disk',

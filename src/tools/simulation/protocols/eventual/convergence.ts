@@ -1,12 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { pause } from '../../../../../actors/core/world.ts';
 import type { EventualStatus } from '../../../../../machines/eventual/client-messages.ts';
+import { withCounter } from '../../../../../machines/eventual/versions/vector-clock.ts';
 import { WriteSet } from '../../../../../machines/eventual/versions/write-set.ts';
 import type { StoreValue } from '../../../../client/eventual/steps.ts';
 import { checkRoutes } from '../../invariants/eventual/routes-lead-there.ts';
 import { Violation } from '../../violation.ts';
 import { POLL_MS } from '../experiment-defaults.ts';
 import type { WatchedServers } from './watched-servers.ts';
+import type { Write } from './write-history.ts';
 
 /** Checks that the servers converge after clients have stopped writing. */
 export class Convergence {
@@ -62,29 +64,39 @@ export class Convergence {
     return shown ?? new Map();
   }
 
+  /** Returns whether a server stores any version of a key, including a tombstone. */
+  stores(node: string, key: string): boolean {
+    return this.#simulated.watch.contexts.get(node)!.state.versions.siblingsOf(key).length > 0;
+  }
+
   /** Compares the held writes directly, because a status omits the writes that follow a lost write. */
   #holdTheSame(): boolean {
     const { ranges } = this.held;
-    return [...this.#simulated.watch.contexts.values()].every(({ state }) =>
-      isDeepStrictEqual(state.held.ranges, ranges),
+    return [...this.#simulated.watch.contexts.values()].every(
+      ({ state }) =>
+        isDeepStrictEqual(state.held.ranges, ranges) && isDeepStrictEqual(state.applied.ranges, ranges),
     );
   }
 
   /**
-   * Checks that no server retains log entries, transfers or collectable tombstones. Tombstones are exempt if
-   * files may have been lost, because a tombstone that is ordered after a lost write can never be collected.
+   * Checks that no server retains log entries, transfers or tombstones. Only a tombstone that supersedes a lost write
+   * may stay.
    */
-  checkRetained(mayFilesBeLost: boolean): void {
+  checkRetained(): void {
     const { nodes, watch } = this.#simulated;
+    const { held } = this;
+    const mayStay = ({ origin, counter, superseded }: Write) =>
+      !held.covers(withCounter(superseded, origin, counter));
     for (const node of nodes) {
       const { state, waiting, unacknowledged, sync, sending } = watch.contexts.get(node)!;
+      const stored = [...watch.disks.of(node).siblings.values()].flat();
       const retained = {
         log: state.log.size,
         waiting: waiting.length,
         unanswered: unacknowledged.size,
         sync: sync === undefined ? 0 : 1,
         sending: sending.size,
-        tombstones: mayFilesBeLost ? 0 : loneTombstones(watch.disks.of(node).siblings.values()),
+        tombstones: stored.filter((write) => write.isTombstone && !mayStay(write)).length,
       };
       if (Object.values(retained).some((count) => count > 0))
         throw new Violation('bounded memory', `${node} still retains ${JSON.stringify(retained)}`);
@@ -105,8 +117,4 @@ function hasSettled(
         (reachable.includes(other.server) && other.shown === shown && isDeepStrictEqual(other.held, held)),
     )
   );
-}
-
-function loneTombstones(keys: Iterable<readonly { readonly isTombstone: boolean }[]>): number {
-  return [...keys].filter(([only, ...others]) => only?.isTombstone === true && others.length === 0).length;
 }

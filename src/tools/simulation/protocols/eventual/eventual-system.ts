@@ -1,5 +1,7 @@
+import { CLIENTS } from '../../../../../actors/core/host.ts';
 import { pause, type Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
+import type { EventualClient } from '../../../../client/eventual/eventual-client.ts';
 import { EventTimes } from '../../../checks/event-times.ts';
 import { checkSessions } from '../../../checks/index.ts';
 import type { Injector } from '../../faults/fault.ts';
@@ -8,13 +10,18 @@ import { pick, takeRandom } from '../../pick.ts';
 import type { System, SystemOptions } from '../../system.ts';
 import { expectOk, Violation } from '../../violation.ts';
 import { hasDamagedDisk } from '../../watch/disk-watch.ts';
-import { CLIENTS_MAX, LONG_TIMEOUT_MS, mayFilesBeLost } from '../experiment-defaults.ts';
+import { CLIENTS_MAX, LONG_TIMEOUT_MS, until } from '../experiment-defaults.ts';
 import { WatchedSystem } from '../watched-world.ts';
 import { Convergence } from './convergence.ts';
+import { Restores } from './restores.ts';
 import { type Key, SessionRecorder, StoreWorkload } from './store-workload.ts';
 import { Newcomers, WatchedServers } from './watched-servers.ts';
 
 const KEYS_MAX = 5;
+/** Keys that only the exercise uses. */
+const SHARED_KEY = 'shared';
+const DELETED_KEY = 'deleted';
+const INDEPENDENT_CALLS = 8;
 /** An upper bound on the time that a frame is in flight. */
 const ARRIVAL_MS = 100;
 /**
@@ -26,12 +33,19 @@ const SETTLING_MS = 1300;
 const IDLE_MS = 500;
 /** Maximum number of servers that join in addition to the experiment's nodes. */
 const NEWCOMERS_MAX = 2;
+/** The share of the clients that never move. */
+const STAYING_SHARE = 0.3;
+/** The share of the runs in which a server is gone while another removes a tombstone. */
+const ABSENCE_SHARE = 0.3;
+/** The share of the runs with the fault `delay` in which a server must catch up over a link with a long delay. */
+const LONG_DELAY = { share: 0.5, ms: 3000 };
 
 /** The system under test: servers of the eventually consistent store, and the clients of an experiment. */
 export class EventualSystem extends WatchedSystem<WatchedServers> implements System {
   readonly #random: Random;
   readonly #newcomers: Newcomers;
   readonly #convergence: Convergence;
+  readonly #restores: Restores;
   readonly #keys: readonly Key[];
   readonly #times = new EventTimes(() => this.host.clock.now());
   readonly #recorder = new SessionRecorder(this.#times.note);
@@ -43,7 +57,13 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     const random = derivedRandom(seed, 'system');
     const late = faults.members === undefined ? [] : pickLateJoiners(random, nodes);
     const founders = nodes.filter((node) => !late.includes(node));
-    const watched = new WatchedServers({ ...world, founders, settings, instruments });
+    const watched = new WatchedServers({
+      ...world,
+      founders,
+      settings,
+      instruments,
+      isCopied: faults.restore !== undefined,
+    });
     super(options, watched);
     this.#random = random;
     this.#keys = Array.from({ length: random.integer(1, KEYS_MAX) }, (_, key) => ({
@@ -52,6 +72,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     }));
     this.#newcomers = new Newcomers(watched, late);
     this.#convergence = new Convergence(watched);
+    this.#restores = new Restores(watched);
   }
 
   get counts(): Readonly<Record<string, number>> {
@@ -59,12 +80,13 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     const counts: Record<string, number> = { writes: history.size, lost: lost.size, collected };
     for (const workload of this.#workloads)
       for (const [name, count] of Object.entries(workload.counts)) counts[name] = (counts[name] ?? 0) + count;
-    return { ...counts, joined: this.#newcomers.joined };
+    return { ...counts, joined: this.#newcomers.joined, restores: this.#restores.count };
   }
 
   get strikes() {
     const join = async (_injector: Injector) => this.#newcomers.joinNext();
-    return { members: [[this.options.faults.members ?? 0, join]] } as const;
+    const { members = 0, restore = 0 } = this.options.faults;
+    return { members: [[members, join]], restore: this.#restores.strikes(restore) } as const;
   }
 
   /** Starts the servers. In half of the runs, faults begin before the servers have discovered each other. */
@@ -99,7 +121,6 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
 
   async work(): Promise<void> {
     const random = this.#random;
-    const { seed } = this.options;
     for (let count = random.integer(1, CLIENTS_MAX); count > 0; count--) {
       const name = `session-${count}`;
       const timeoutMs = random.next() < 0.5 ? random.integer(50, 500) : LONG_TIMEOUT_MS;
@@ -107,20 +128,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
         timeoutMs,
         isDistant: random.next() < 0.3,
       });
-      this.#workloads.push(
-        new StoreWorkload({
-          client,
-          random: derivedRandom(seed, 'workload', name),
-          recorder: this.#recorder,
-          history: this.world.watch.history,
-          pause: (ms) => pause(this.host.clock, ms),
-          keys: this.#keys,
-          servers: () => this.nodes,
-          burstMax: random.integer(1, 6),
-          pauseMsMax: random.integer(1, 60),
-          moves: random.next() * 0.6,
-        }),
-      );
+      this.#workloads.push(this.#workloadOf(client));
     }
     this.#work = this.violations.watch(Promise.all(this.#workloads.map((workload) => workload.run())));
   }
@@ -156,8 +164,8 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
   }
 
   /**
-   * Checks that writes reach all servers over a random tree of links, and that every session can continue at
-   * every server.
+   * Checks that writes reach all servers over a random tree of links, that a deleted key leaves nothing behind, and that
+   * sessions can continue at every server.
    */
   async exercise(): Promise<void> {
     const random = this.#random;
@@ -168,10 +176,15 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     await Promise.all(this.nodes.map((node) => this.#putAt(node)));
     await this.#convergence.settled();
     this.host.mendLinks();
+    await this.#checkIndependence();
+    await this.#checkDeletion();
     await this.#convergence.settled();
-    // A session may depend on writes that were lost with the only disk that had them.
-    if (mayFilesBeLost(this.options.faults)) return;
-    for (const workload of this.#workloads) {
+    const { history } = this.world.watch;
+    const { held } = this.#convergence;
+    // An earlier session may depend on writes that were lost with the only disk that had them.
+    const isWhole = history.all.every(({ origin, counter }) => held.has(origin, counter));
+    const newcomer = this.#workloadOf(this.#patientClient('reader', pick(random, this.nodes)));
+    for (const workload of [newcomer, ...(isWhole ? this.#workloads : [])]) {
       for (const node of this.nodes) {
         if (await workload.readAllAt(node)) continue;
         throw new Violation(
@@ -184,7 +197,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
 
   async checkIdle(): Promise<void> {
     await pause(this.host.clock, SETTLING_MS);
-    this.#convergence.checkRetained(mayFilesBeLost(this.options.faults));
+    this.#convergence.checkRetained();
     const { watch } = this.world;
     const before = [watch.busy, watch.disks.records];
     await pause(this.host.clock, IDLE_MS);
@@ -201,17 +214,93 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
   }
 
   async judgeUnfinished(): Promise<void> {
-    const result = checkSessions(this.#recorder.history, undefined, { siblings: true });
+    const result = checkSessions(this.#recorder.history, undefined, { perKey: true });
     expectOk('session guarantees', result, this.#times);
+  }
+
+  #workloadOf(client: EventualClient): StoreWorkload {
+    const random = this.#random;
+    const { history, lost } = this.world.watch;
+    return new StoreWorkload({
+      client,
+      random: derivedRandom(this.options.seed, 'workload', client.name),
+      recorder: this.#recorder,
+      history,
+      pause: (ms) => pause(this.host.clock, ms),
+      keys: this.#keys,
+      servers: () => this.nodes,
+      hasLostData: (server) => lost.servers.has(server),
+      burstMax: random.integer(1, 6),
+      pauseMsMax: random.integer(1, 60),
+      moves: random.next() < STAYING_SHARE ? 0 : random.next() * 0.6,
+    });
+  }
+
+  #patientClient(name: string, node: string): EventualClient {
+    return this.world.client(name, node, { timeoutMs: LONG_TIMEOUT_MS, isDistant: false });
   }
 
   /** Puts a value at a server, in a new session. */
   async #putAt(node: string): Promise<void> {
     const [session, value] = [`newcomer-${node}`, `exercise ${node}`];
-    const [{ name } = { name: 'key' }] = this.#keys;
-    const end = this.#recorder.put(session, name, value);
-    await this.world.client(session, node, { timeoutMs: LONG_TIMEOUT_MS, isDistant: false }).put(name, value);
-    end('ok');
+    const { name, isDeleted } = this.#keys[0]!;
+    const end = isDeleted ? undefined : this.#recorder.put(session, name, value);
+    await this.#patientClient(session, node).put(name, value);
+    end?.('ok');
+  }
+
+  /** Checks that the client of one server makes progress while another client moves to a server that does not respond. */
+  async #checkIndependence(): Promise<void> {
+    if (this.nodes.length < 2) return;
+    const random = derivedRandom(this.options.seed, 'independence');
+    const remaining = [...this.nodes];
+    const silent = takeRandom(random, remaining);
+    const node = pick(random, remaining);
+    const [stayer, mover] = [this.#patientClient('stayer', node), this.#patientClient('mover', node)];
+    await stayer.put(SHARED_KEY, 'first');
+    await this.host.link(CLIENTS, silent, false);
+    const own: Promise<void>[] = [];
+    const others: Promise<void>[] = [];
+    for (let call = 0; call < INDEPENDENT_CALLS; call++) {
+      const draw = random.next();
+      if (draw < 0.3) others.push(mover.moveTo(Number(pick(random, [node, silent]))));
+      else if (draw < 0.6) others.push(mover.put(SHARED_KEY, `mover ${call}`));
+      else own.push(stayer.put(SHARED_KEY, `stayer ${call}`));
+    }
+    // With a small `attachmentsMax`, the two clients evict each other.
+    await Promise.allSettled([Promise.allSettled(own).then(() => this.host.mendLinks()), ...others]);
+    await this.#convergence.settled();
+  }
+
+  /**
+   * Writes and deletes a key in a new session, and waits until its tombstone is removed. In some runs, another server
+   * misses the delete, and then catches up, sometimes over links with a long delay.
+   */
+  async #checkDeletion(): Promise<void> {
+    const { host, nodes } = this;
+    const random = derivedRandom(this.options.seed, 'deletion');
+    const remaining = [...nodes];
+    const node = takeRandom(random, remaining);
+    const client = this.#patientClient('deleter', node);
+    await client.put(DELETED_KEY, 'deleted soon');
+    const absent =
+      remaining.length > 0 && random.next() < ABSENCE_SHARE ? pick(random, remaining) : undefined;
+    const others = absent === undefined ? [] : nodes.filter((other) => other !== absent);
+    if (absent !== undefined) await this.#convergence.settled();
+    for (const other of others) await host.link(absent!, other, false);
+    await client.delete(DELETED_KEY);
+    await until(host.clock, () => !this.#convergence.stores(node, DELETED_KEY));
+    if (absent === undefined) return;
+    // Many small pieces would take too long.
+    const mayBeSlow =
+      this.options.faults.delay !== undefined && this.options.settings.pieceBytesMax === undefined;
+    const delayMs = mayBeSlow && random.next() < LONG_DELAY.share ? LONG_DELAY.ms : 0;
+    for (const other of others) await host.changeLink(other, absent, { delayMs });
+    for (const other of others) await host.link(absent, other, true);
+    await until(host.clock, () => !this.#convergence.stores(absent, DELETED_KEY));
+    host.mendLinks();
+    // Delayed frames are still on their way.
+    await pause(host.clock, delayMs);
   }
 }
 

@@ -1,38 +1,11 @@
-import type { Random } from '../../../../../actors/core/world.ts';
-import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import type { ReplicaContext } from '../../../../../machines/eventual/replica/replica-context.ts';
-import { EVENTUAL_RULE, type EventualSettings } from '../../../../../machines/eventual/settings.ts';
-import type { Strengths } from '../../faults/index.ts';
+import { EVENTUAL_DEFAULTS, EVENTUAL_RULE } from '../../../../../machines/eventual/settings.ts';
+import { drawSettings } from '../../draw-settings.ts';
+import { FAULT_NAMES } from '../../faults/index.ts';
 import { type Abstraction, type LiveActors, maxBy } from '../../search/abstraction.ts';
 import type { SimulatedProtocol } from '../../system.ts';
-import { BUILT_IN, COMMON_FAULTS, mayFilesBeLost, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
+import { BUILT_IN, mayFilesBeLost, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { EventualSystem } from './eventual-system.ts';
-
-/** A timeout that is longer than any experiment. */
-const NEVER_MS = 600_000;
-
-/** Picks random settings. Half of the runs get limits that are small enough for a short run to reach. */
-function drawSettings(random: Random, faults: Strengths): Partial<EventualSettings> {
-  const isSmall = random.next() < 0.5;
-  const pace = { writeBehindMs: random.integer(2, 300), exchangeMs: random.integer(1, 40) };
-  return {
-    ...(isSmall
-      ? {
-          pieceBytesMax: random.integer(50, 1000),
-          writeLogBytesMax: random.next() < 0.5 ? 400 : 100_000,
-          sendBytes: random.integer(1, 1000),
-          collectMs: 30,
-          attachmentsMax: random.next() < 0.2 ? 2 : 64,
-        }
-      : {}),
-    ...(random.next() < 0.5 ? pace : {}),
-    // Short enough that transfers to stopped servers are abandoned before the idle check.
-    syncIdleMs: 500,
-    // A server without data must delay its first write until it reaches another server, however long that
-    // takes.
-    ...(faults.members !== undefined || mayFilesBeLost(faults) ? { learnMs: NEVER_MS } : {}),
-  };
-}
 
 /**
  * Summarizes a server for coverage: how its held writes compare with those of the server that holds the most,
@@ -47,7 +20,7 @@ const eventualAbstraction: Abstraction = {
     return [
       isLearning ? 'learning' : '',
       first.includes(state.held) ? (state.held.includes(first) ? '=' : '<') : 'x',
-      sync === undefined ? '' : sync.attempts > 1 ? 'syncs again' : 'syncs',
+      sync === undefined ? '' : sync.waitedMs > 0 ? 'syncs again' : 'syncs',
       sending.size > 0 ? 'sends' : '',
       toFetch.isEmpty ? '' : 'lacks',
       state.log.size > 0 ? 'logs' : '',
@@ -68,26 +41,19 @@ function heldBy(node: LiveActors) {
 export const eventual: SimulatedProtocol = {
   ...BUILT_IN,
   name: 'eventual',
-  faults: COMMON_FAULTS,
-  steps: [
-    'entries',
-    'receipt',
-    'probe',
-    'syncRequest',
-    'syncNext',
-    'syncPiece',
-    'linkStates',
-    'forward',
-    'seen',
-    'written',
-  ],
-  recoveryMsMax: RECOVERY_MS_MAX,
+  faults: FAULT_NAMES,
+  // The exercise waits for tombstones, and for a transfer over slow links.
+  recoveryMsMax: 3 * RECOVERY_MS_MAX,
   // A server that has lost its files can start only if a majority still have theirs.
-  sizes: (faults) => (mayFilesBeLost(faults) ? [3, 3, 3, 4, 5] : [1, 2, 3, 3, 4, 5]),
+  sizes: (faults) => (mayFilesBeLost(faults) ? [3, 3, 3, 3, 3, 4, 4, 5, 7] : [1, 2, 2, 3, 3, 3, 4, 4, 5, 7]),
   abstraction: eventualAbstraction,
   settings: EVENTUAL_RULE,
   create: (options) => {
-    const drawn = drawSettings(derivedRandom(options.seed, 'settings'), options.faults);
-    return new EventualSystem({ ...options, settings: { ...drawn, ...options.settings } });
+    // With fewer hops, servers that are connected could not reach each other.
+    const given = { hopsMax: EVENTUAL_DEFAULTS.hopsMax, ...options.settings };
+    return new EventualSystem({
+      ...options,
+      settings: drawSettings(EVENTUAL_RULE, { ...options, settings: given }),
+    });
   },
 };

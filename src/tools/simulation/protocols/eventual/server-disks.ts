@@ -57,6 +57,11 @@ export class ServerDisks {
     return disk;
   }
 
+  /** Takes the model of a server back to a copy, or to empty disks. */
+  restore(node: string, copy: ServerDisk | undefined): void {
+    this.#lost(node, (disk) => disk.assign(copy ?? new ServerDisk()));
+  }
+
   get all(): readonly ServerDisk[] {
     return [...this.#disks.values()];
   }
@@ -115,8 +120,6 @@ export class ServerDisks {
         String(key),
         siblings.map(({ origin, counter }) => this.#findWrite(node, origin, counter)),
       );
-    } else if (table === 'members') {
-      disk.isAlone = (unpack(value) as readonly number[]).length === 1;
     } else if (table === 'state') {
       const [held] = unpack(value) as [Ranges, VectorClock];
       disk.stored = new WriteSet(held);
@@ -161,15 +164,12 @@ export type RedoPart =
 
 /** A model of one server's disks, and of the state that the server would restore from them. */
 export class ServerDisk {
-  readonly #log = new Map<number, readonly Write[]>();
-  /** Log records whose writes do not count as held, because the store was lost after they were written. */
-  readonly #unconfirmed = new Set<number>();
-  readonly #redo = new Map<number, readonly RedoPart[]>();
+  #log = new Map<number, readonly Write[]>();
+  #redo = new Map<number, readonly RedoPart[]>();
   /** The versions in the store, by key. */
-  readonly siblings = new Map<string, readonly Write[]>();
-  /** The held writes according to the store. `isAlone` is true if the store lists no other member. */
+  siblings = new Map<string, readonly Write[]>();
+  /** The held writes according to the store. */
   stored = new WriteSet();
-  isAlone = true;
   /**
    * Whether the journal records that the store was written. From then on, the journal drops records that the
    * store has.
@@ -178,9 +178,18 @@ export class ServerDisk {
   /** All writes that these disks have ever held. */
   readonly ever = new WriteSet();
 
+  /** Replaces the records with those of another model. */
+  assign(other: ServerDisk): this {
+    this.#log = new Map(other.#log);
+    this.#redo = new Map(other.#redo);
+    this.siblings = new Map(other.siblings);
+    this.stored = other.stored;
+    this.hasStored = other.hasStored;
+    return this;
+  }
+
   log(first: number, writes: readonly Write[]): void {
     this.#log.set(first, writes);
-    this.#unconfirmed.delete(first);
     this.#markEverHeld(writes);
   }
 
@@ -204,33 +213,22 @@ export class ServerDisk {
     return parts.flatMap((part) => ('held' in part ? [] : part.writes));
   }
 
-  /**
-   * Models the loss of the journal. The store's writes no longer count as held, because other members may
-   * have seen deletes since.
-   */
   loseJournal(): void {
     this.#log.clear();
     this.#redo.clear();
     this.hasStored = false;
-    if (!this.isAlone) this.stored = new WriteSet();
   }
 
-  /**
-   * Models the loss of the store. It may have had versions that superseded those in the journal. The
-   * journal's versions therefore no longer count as held, unless the server is the only member.
-   */
+  /** Models the loss of the store. It may have had the versions of a transfer, so the end of a transfer no longer counts. */
   loseStore(): void {
-    const { isAlone } = this;
-    this.isAlone = true;
     this.siblings.clear();
     this.stored = new WriteSet();
     if (!this.hasStored) return;
     for (const [number, parts] of this.#redo)
       this.#redo.set(
         number,
-        parts.flatMap((part) => ('held' in part ? [] : [{ ...part, isHeld: part.isHeld && isAlone }])),
+        parts.filter((part) => !('held' in part)),
       );
-    if (!isAlone) for (const first of this.#log.keys()) this.#unconfirmed.add(first);
   }
 
   /** The writes that a server with these disks would hold. */
@@ -257,7 +255,7 @@ export class ServerDisk {
         if (isHeld) held.add(write.origin, write.counter);
       }
     };
-    for (const [first, writes] of this.#log) apply(writes, !this.#unconfirmed.has(first));
+    for (const writes of this.#log.values()) apply(writes, true);
     for (const part of [...this.#redo.values()].flat()) {
       if ('held' in part) {
         held.addAll(part.held);

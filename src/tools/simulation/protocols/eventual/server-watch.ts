@@ -11,7 +11,7 @@ import { OrdersAreTransitive } from '../../invariants/eventual/orders-are-transi
 import { checkReceipt } from '../../invariants/eventual/receipts-rest-on-disk.ts';
 import { checkStart } from '../../invariants/eventual/starts-from-disk.ts';
 import { AcknowledgedWritesAreOnDisk } from '../../invariants/eventual/told-writes-are-on-disk.ts';
-import { checkCollected } from '../../invariants/eventual/tombstones-wait-for-all.ts';
+import { Violation } from '../../violation.ts';
 import { watchActions } from '../../watch/instrumented-program.ts';
 import type { RunCheck } from '../../watch/violation-recorder.ts';
 import { forEventual } from '../instruments.ts';
@@ -29,7 +29,7 @@ const CHECKED = [
   'applyPiece',
   'ignorePiece',
   'gossip',
-  'checkStability',
+  'collectShared',
 ];
 /** Actions that an idle server never performs. An idle server only gossips. */
 const BUSY = [
@@ -41,7 +41,7 @@ const BUSY = [
   'handleReceipt',
   'respondToProbe',
   'beginSending',
-  'resendFirstPiece',
+  'askForFirstPiece',
   'forwardNext',
   'replySyncGone',
   'applyPiece',
@@ -121,6 +121,11 @@ export class ServerWatch {
     });
     watch(CHECKED, () => this.#checkMemory(node, state));
     watch(['gather'], ({ context }) => this.#recordAccepted(node, context));
+    watch(['applyPiece'], ({ context: { sync }, event }) => {
+      if (sync.piece === 0 || sync.nonce === event.nonce) return;
+      const details = `${node} applies piece ${event.piece} of another transfer than its earlier pieces`;
+      throw new Violation('pieces belong together', details);
+    });
     watch(['handleReceipt'], ({ event }) => {
       if (this.#members().includes(String(event.sender)))
         checkReceipt(String(event.sender), event.held, this.disks.of(String(event.sender)));
@@ -137,25 +142,31 @@ export class ServerWatch {
       return result;
     };
     const acknowledged = log.acknowledged.bind(log);
+    let checked = state.acknowledged;
     log.acknowledged = (counter) => {
-      const { first } = log;
+      const { first = state.counter + 1 } = log;
       acknowledged(counter);
-      if (first === undefined) return;
       const last = (log.first ?? state.counter + 1) - 1;
-      this.#runCheck(() => checkAcknowledged(node, state.origin, { first, last }, this.#disksOfOthers(node)));
+      const others = this.#members().filter((member) => member !== node);
+      const reachable = others.filter((other) => this.contexts.get(node)!.routes.has(Number(other)));
+      const known = others.filter((other) => this.contexts.get(node)!.members.has(Number(other)));
+      this.#runCheck(() => {
+        checkAcknowledged(node, state.origin, { first, last }, this.#disksOf(reachable));
+        checkAcknowledged(
+          node,
+          state.origin,
+          { first: checked + 1, last: state.acknowledged },
+          this.#disksOf(known),
+        );
+      });
+      checked = state.acknowledged;
     };
     const collect = state.collect.bind(state);
-    state.collect = (stable) => {
-      const before = this.#versionsOf(node, state);
-      const collected = collect(stable);
-      const after = this.#versionsOf(node, state);
-      for (const [key, versions] of before) {
-        if (after.has(key)) continue;
-        this.#collected += 1;
-        for (const tombstone of versions)
-          this.#runCheck(() => checkCollected(node, tombstone, this.#disksOfOthers(node)));
-      }
-      return collected;
+    state.collect = (upTo, isPinned) => {
+      const before = state.versions.tombstones;
+      const uncollectable = collect(upTo, isPinned);
+      this.#collected += before - state.versions.tombstones;
+      return uncollectable;
     };
   }
 
@@ -174,14 +185,14 @@ export class ServerWatch {
   }
 
   #checkMemory(node: string, state: ServerState): void {
-    const digest = `${digestOf(state.held.ranges)} ${state.versions.digests.versions}`;
+    const digest = `${digestOf(state.applied.ranges)} ${state.versions.digests.versions}`;
     if (this.#checkedDigests.get(node) === digest) return;
     this.#checkedDigests.set(node, digest);
     const pending = [...(this.#pending.get(node)?.values() ?? [])].filter(
       ({ origin, counter }) => this.history.find(origin, counter) === undefined,
     );
     const kept = this.#versionsOf(node, state);
-    checkHeld(node, [...this.history.all, ...pending], state.held, kept);
+    checkHeld(node, [...this.history.all, ...pending], state.applied, kept);
     checkKept(node, kept);
   }
 
@@ -201,9 +212,8 @@ export class ServerWatch {
     return kept;
   }
 
-  #disksOfOthers(node: string): ReadonlyMap<string, ServerDisk> {
-    const others = this.#members().filter((member) => member !== node);
-    return new Map(others.map((other) => [other, this.disks.of(other)]));
+  #disksOf(nodes: readonly string[]): ReadonlyMap<string, ServerDisk> {
+    return new Map(nodes.map((node) => [node, this.disks.of(node)]));
   }
 }
 
@@ -215,13 +225,16 @@ export class LostWrites implements ServerDiskListener {
   readonly #history: WriteHistory;
   readonly #disks: () => readonly ServerDisk[];
   readonly #lost = new Set<Write>();
+  /** The servers that have lost a disk. */
+  readonly servers = new Set<string>();
 
   constructor(history: WriteHistory, disks: () => readonly ServerDisk[]) {
     this.#history = history;
     this.#disks = disks;
   }
 
-  lost(): void {
+  lost(node: string): void {
+    this.servers.add(node);
     const held = this.#disks().map((disk) => disk.held);
     for (const write of this.#history.all)
       if (!held.some((one) => one.has(write.origin, write.counter))) this.#lost.add(write);

@@ -16,8 +16,8 @@ import { ClientLoop } from '../client-loop.ts';
 import type { WriteHistory } from './write-history.ts';
 
 /**
- * A key that clients use. `isDeleted` means that clients may delete it, so a get that finds no value is not
- * recorded.
+ * A key that clients use. `isDeleted` means that clients may delete it. Its calls are then not recorded, because a history
+ * has no deletes, and only {@link SessionPast} checks them.
  */
 export interface Key {
   readonly name: string;
@@ -33,6 +33,8 @@ export interface StoreWorkloadOptions {
   readonly keys: readonly Key[];
   /** Returns the current servers. */
   readonly servers: () => readonly string[];
+  /** Returns whether a server has ever lost its files, or was restored from a copy. */
+  readonly hasLostData: (server: string) => boolean;
   /** Maximum number of calls in one burst. The client awaits all of them before the next burst. */
   readonly burstMax: number;
   readonly pauseMsMax: number;
@@ -77,6 +79,7 @@ export class StoreWorkload extends ClientLoop {
    */
   async readAllAt(node: string): Promise<boolean> {
     const { client, keys } = this.#options;
+    this.counts.moves += 1;
     await client.moveTo(Number(node));
     for (const key of keys) if (!(await this.get(key))) return false;
     return true;
@@ -89,7 +92,7 @@ export class StoreWorkload extends ClientLoop {
     try {
       value = await client.get(name);
     } catch (error) {
-      if (error instanceof DependencyError) this.counts.behind += 1;
+      if (error instanceof DependencyError) this.#noteBehind(name);
       else if (!(error instanceof UnreachableError || error instanceof TimeoutError)) throw error;
       return false;
     }
@@ -99,7 +102,7 @@ export class StoreWorkload extends ClientLoop {
       if (!isDeleted) recorder.got(client.name, name, null);
       return true;
     }
-    recorder.got(client.name, name, String(value));
+    if (!isDeleted) recorder.got(client.name, name, String(value));
     const write = history.putOf(value);
     if (write?.key !== name)
       throw new Violation(
@@ -110,6 +113,14 @@ export class StoreWorkload extends ClientLoop {
     return true;
   }
 
+  #noteBehind(key: string): void {
+    const { client, hasLostData } = this.#options;
+    this.counts.behind += 1;
+    if (this.counts.moves > 0 || hasLostData(String(client.node))) return;
+    const details = `${client.name} has never left server ${client.node}, but cannot read ${key} there`;
+    throw new Violation('sessions that stay can read', details);
+  }
+
   /** Makes `count` concurrent puts and deletes. */
   async #write(count: number): Promise<void> {
     const { client, random, recorder, history } = this.#options;
@@ -117,15 +128,18 @@ export class StoreWorkload extends ClientLoop {
       const { name, isDeleted } = this.#randomKey();
       const value = this.#nextValue();
       const isDelete = isDeleted && random.next() < 0.4;
-      // A delete is recorded as a put whose value is never read.
-      const end = recorder.put(client.name, name, value);
+      const end = isDeleted ? () => {} : recorder.put(client.name, name, value);
       const outcome = await outcomeOf(isDelete ? client.delete(name) : client.put(name, value));
       end(outcome);
       if (outcome === 'ok') this.counts[isDelete ? 'deletes' : 'puts'] += 1;
-      return { value, isTold: outcome === 'ok' && !isDelete };
+      return { name, value, isDelete, outcome };
     });
-    for (const { value, isTold: isAcknowledged } of await Promise.all(calls)) {
-      if (!isAcknowledged) continue;
+    for (const { name, value, isDelete, outcome } of await Promise.all(calls)) {
+      if (outcome !== 'ok') continue;
+      if (isDelete) {
+        this.#past.deleted(name);
+        continue;
+      }
       const write = history.putOf(value);
       if (write === undefined)
         throw new Violation(
@@ -168,8 +182,9 @@ async function outcomeOf(call: Promise<void>): Promise<Outcome> {
   } catch (error) {
     if (error instanceof UnknownOutcomeError || error instanceof TimeoutError) return 'info';
     if (error instanceof UnreachableError) return 'fail';
-    // The session refers to members that the server does not know yet.
-    if (error instanceof RefusedError && error.code === 'SYNOD_UNKNOWN_MEMBER') return 'fail';
+    // The session refers to members or to writes that the server does not know yet.
+    if (error instanceof RefusedError && ['SYNOD_UNKNOWN_MEMBER', 'SYNOD_DEPENDENCY'].includes(error.code))
+      return 'fail';
     throw error;
   }
 }

@@ -1,5 +1,8 @@
+import { loadProgram, type ProgramContext, type Starts } from '../../../../../actors/core/program.ts';
 import { pause } from '../../../../../actors/core/world.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
+import type { JournalWrite } from '../../../../../actors/storage/journal.ts';
+import type { MemoryDisk } from '../../../../../actors/storage/memory-journal.ts';
 import type { ClientAnswer } from '../../../../../machines/eventual/client-messages.ts';
 import { eventualProgram } from '../../../../../machines/eventual/program.ts';
 import type { EventualSettings } from '../../../../../machines/eventual/settings.ts';
@@ -11,12 +14,21 @@ import type { SimulatedWorld } from '../../system.ts';
 import { watchDisk } from '../../watch/disk-watch.ts';
 import { type Instrument, instrumentedProgram } from '../../watch/instrumented-program.ts';
 import { WatchedWorld } from '../watched-world.ts';
+import { ServerDisk } from './server-disks.ts';
 import { ServerWatch } from './server-watch.ts';
 
 export interface WatchedServersOptions extends SimulatedWorld {
   readonly founders: readonly string[];
   readonly settings?: Partial<EventualSettings>;
   readonly instruments?: readonly Instrument[];
+  /** Whether {@link WatchedServers.restore} may be called. The servers then get {@link Starts}, as on several hosts. */
+  readonly isCopied?: boolean;
+}
+
+/** The records of a server's journal and store at one moment. */
+export interface ServerCopy {
+  readonly records: readonly (readonly JournalWrite[])[];
+  readonly model: ServerDisk;
 }
 
 /** The role that receives client requests on each server. */
@@ -34,12 +46,26 @@ export class WatchedServers extends WatchedWorld {
   readonly #order: WriteOrder;
   readonly #program: Disposable;
   readonly #clients: EventualClient[] = [];
+  /** The id of each server's last start, unless its disks were restored since. */
+  readonly #lastStarts = new Map<string, string>();
+  #starts = 0;
 
-  constructor({ founders, settings = {}, instruments = [], ...world }: WatchedServersOptions) {
+  constructor({
+    founders,
+    settings = {},
+    instruments = [],
+    isCopied = false,
+    ...world
+  }: WatchedServersOptions) {
     super();
     const { runCheck } = this.violations;
     this.watch = new ServerWatch(runCheck, () => this.nodes);
-    const program = instrumentedProgram(eventualProgram(settings), [...instruments, this.watch.instrument]);
+    const load = (context: ProgramContext) =>
+      loadProgram(eventualProgram(settings), {
+        ...context,
+        starts: isCopied ? this.#start(context.node) : undefined,
+      });
+    const program = instrumentedProgram(() => load, [...instruments, this.watch.instrument]);
     this.#program = program;
     this.host = new SimulatedHost({
       ...world,
@@ -118,6 +144,25 @@ export class WatchedServers extends WatchedWorld {
     return true;
   }
 
+  copyOf(node: string): ServerCopy {
+    const records = this.#disksOf(node).map((disk) =>
+      Array.from(disk.records.from(''), ({ key, value }) => ({ key, value })),
+    );
+    return { records, model: new ServerDisk().assign(this.watch.disks.of(node)) };
+  }
+
+  /** Replaces the disks of a stopped server with a copy, or empties them. */
+  restore(node: string, copy: ServerCopy | undefined): void {
+    for (const [index, disk] of this.#disksOf(node).entries()) {
+      watchDisk(node, disk, [], this.violations.runCheck);
+      disk.erase();
+      for (const write of copy?.records[index] ?? []) disk.write(write);
+    }
+    this.#watchDisks(node);
+    this.watch.disks.restore(node, copy?.model);
+    this.#lastStarts.delete(node);
+  }
+
   client(
     name: string,
     node: string,
@@ -145,6 +190,16 @@ export class WatchedServers extends WatchedWorld {
     this.closeDistantClients();
     await this.host[Symbol.asyncDispose]();
     this.#program[Symbol.dispose]();
+  }
+
+  #start(node: string): Starts {
+    const starts = { previous: this.#lastStarts.get(node), current: String(++this.#starts) };
+    this.#lastStarts.set(node, starts.current);
+    return starts;
+  }
+
+  #disksOf(node: string): MemoryDisk[] {
+    return [this.host.diskOf(node), this.host.storeDiskOf(node)];
   }
 
   #watchDisks(node: string): void {

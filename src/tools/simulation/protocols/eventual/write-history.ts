@@ -1,8 +1,14 @@
 import { readPayload } from '../../../../../actors/storage/cache/record-payload.ts';
 import { RunReader } from '../../../../../machines/eventual/encoding/run.ts';
 import { VarintReader } from '../../../../../machines/eventual/encoding/varint.ts';
-import type { Origin } from '../../../../../machines/eventual/versions/origin.ts';
-import { counterOf, type VectorClock } from '../../../../../machines/eventual/versions/vector-clock.ts';
+import { supersededBy } from '../../../../../machines/eventual/versions/causality.ts';
+import { compareOrigins, type Origin } from '../../../../../machines/eventual/versions/origin.ts';
+import {
+  counterOf,
+  type VectorClock,
+  withCounter,
+  withoutOrigin,
+} from '../../../../../machines/eventual/versions/vector-clock.ts';
 
 /** A put or a delete, with the origin and counter that its server assigned. */
 export interface Write {
@@ -12,17 +18,30 @@ export interface Write {
   /** Undefined for a delete. */
   readonly value: unknown;
   readonly isTombstone: boolean;
-  /**
-   * `order` covers the predecessors of the write, and `past` its dependencies. Both omit the write's own
-   * origin.
-   */
+  /** The writes that this one is ordered after, and those that it supersedes. The dot supplies the write's own origin. */
   readonly order: VectorClock;
-  readonly past: VectorClock;
+  readonly superseded: VectorClock;
 }
 
+/** Returns whether `write` supersedes another write to its key. */
 export function follows(write: Write, other: Write): boolean {
   if (write.origin === other.origin) return write.counter > other.counter;
-  return counterOf(write.order, other.origin) >= other.counter;
+  return counterOf(write.superseded, other.origin) >= other.counter;
+}
+
+/** Returns the clock that covers a write and everything that it is ordered after. */
+export function clockOf({ order, origin, counter }: Write): VectorClock {
+  return withCounter(order, origin, counter);
+}
+
+/** Returns whether reads prefer `write` to `other`: its clock is ahead for the highest server for which they differ. */
+export function winsOver(write: Write, other: Write): boolean {
+  const [clock, otherClock] = [clockOf(write), clockOf(other)];
+  const origins = [...clock, ...otherClock].filter((_, at) => at % 2 === 0);
+  const leads = origins
+    .sort(compareOrigins)
+    .map((origin) => counterOf(clock, origin) - counterOf(otherClock, origin));
+  return (leads.findLast((lead) => lead !== 0) ?? 0) > 0;
 }
 
 export function nameOf({ origin, counter, key, value, isTombstone }: Write): string {
@@ -35,8 +54,9 @@ export function writesIn(run: Uint8Array): Write[] {
   const version = new RunReader(run);
   while (version.next()) {
     const { origin, counter, key, isTombstone, context } = version;
-    const { order, past } = context;
-    writes.push({ origin, counter, key, value: valueIn(version), isTombstone, order, past });
+    const { order } = context;
+    const superseded = withoutOrigin(supersededBy(version), origin);
+    writes.push({ origin, counter, key, value: valueIn(version), isTombstone, order, superseded });
   }
   return writes;
 }

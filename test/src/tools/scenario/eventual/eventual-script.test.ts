@@ -39,6 +39,11 @@ class FakeStore implements StoreSystem {
     this.#up.delete(node);
   }
 
+  async restart(node: number): Promise<void> {
+    this.note(`restart ${node}`);
+    this.#up.add(node);
+  }
+
   async connect(a: number, b: number): Promise<void> {
     this.note(`connect ${a} ${b}`);
   }

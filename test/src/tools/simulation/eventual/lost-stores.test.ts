@@ -1,6 +1,5 @@
 import { expect } from 'chai';
-import { storeRareBug } from '../support/store-rare-bugs.ts';
-import { World, type WorldOptions } from './world.ts';
+import { expectEverywhere, World } from './world.ts';
 
 /** Long enough for all stores to be written, and for the tombstones that all servers hold to be collected. */
 const SETTLING_MS = 3000;
@@ -12,51 +11,41 @@ async function loseStore(world: World, server: number): Promise<void> {
 }
 
 /**
- * Sets up a key that could be resurrected. While server 2 is partitioned away, server 0 puts the key and
- * server 1 deletes it. The journal of server 0 keeps the value, and only its store has the tombstone. All
- * servers then receive and collect the tombstone, and server 0 loses its store.
+ * Sets up a key that could be resurrected. While server 2 is partitioned away, server 0 puts the key and loses its
+ * store. Its journal keeps the value. Server 1 then deletes the key, and servers 1 and 2 collect the tombstone.
  */
-async function worldWithDeletedKey(options: Partial<WorldOptions> = {}): Promise<World> {
-  const world = await World.start({ servers: [0, 1, 2], ...options });
-  await world.client('a', 0).put('other', 'x');
-  await world.stabilize();
-  await world.split([0, 1], [2]);
-  await world.client('b', 0).put('key', 'v');
-  await world.stabilize();
-  await world.client('c', 1).delete('key');
-  await world.stabilize();
-  await world.run(SETTLING_MS);
+async function worldWithDeletedKey(): Promise<World> {
+  const world = await worldWithTombstone();
   await world.link(1, 2, true);
   await world.stabilize();
-  for (const server of world.servers) await world.forget(server);
-  await loseStore(world, 0);
+  for (const server of world.running) await world.forget(server);
   return world;
 }
 
-async function expectEverywhere(world: World, values: Record<string, unknown>): Promise<void> {
-  for (const server of world.running) expect(await world.dump(server), `${server}`).to.deep.equal(values);
+/** Stops before server 2 returns. It has neither the put nor the delete, and server 1 still has the tombstone. */
+async function worldWithTombstone(): Promise<World> {
+  const world = await World.start({ servers: [0, 1, 2] });
+  await world.client('a', 0).put('other', 'x');
+  await world.run(SETTLING_MS);
+  await world.split([0, 1], [2]);
+  await world.stabilize();
+  await world.client('b', 0).put('key', 'v');
+  await world.stabilize();
+  await loseStore(world, 0);
+  await world.client('c', 1).delete('key');
+  return world;
 }
 
 describe('a server of the eventually consistent store that has lost its store but not its journal', () => {
   it('does not resurrect a deleted key', async () => {
     await using world = await worldWithDeletedKey();
+    await world.link(0, 1, false);
     await world.restart(0);
-    expect((await world.status(0)).held, 'no write counts as held yet').to.deep.equal([]);
-    await world.link(0, 2, true);
+    expect(await world.dump(0), 'restored from the journal').to.deep.equal({ key: 'v' });
+    expect((await world.status(0)).held, 'the first write was only in the store').to.deep.equal([]);
+    await world.split([0], [1, 2], true);
     await world.stabilize();
     await expectEverywhere(world, { other: 'x' });
-  });
-
-  it('resurrects a deleted key with the planted bug that counts journal writes as held', async () => {
-    const { instrument } = storeRareBug(
-      'a server that has lost its store counts its journaled writes as held',
-    );
-    await using world = await worldWithDeletedKey({ instruments: [instrument], isWatched: false });
-    await world.restart(0);
-    await world.link(0, 2, true);
-    await world.run(SETTLING_MS);
-    expect(await world.dump(0)).to.deep.equal({ key: 'v', other: 'x' });
-    expect(await world.dump(1)).to.deep.equal({ other: 'x' });
   });
 
   it('does not resurrect a deleted key if it meets a new server and restarts before it reaches a complete server', async () => {
@@ -88,24 +77,12 @@ describe('a server of the eventually consistent store that has lost its store bu
   });
 
   it('does not resurrect a deleted key if it first meets a server that missed both the put and the delete', async () => {
-    await using world = await World.start({ servers: [0, 1, 2] });
-    await world.client('a', 0).put('other', 'x');
-    await world.stabilize();
-    await world.split([0, 1], [2]);
-    await world.client('b', 0).put('key', 'v');
-    await world.stabilize();
-    await world.client('c', 1).delete('key');
-    await world.stabilize();
-    await world.run(SETTLING_MS);
-    await loseStore(world, 0);
+    await using world = await worldWithTombstone();
     await world.link(0, 1, false);
     await world.link(0, 2, true);
     await world.restart(0);
     await world.stabilize();
-    expect(
-      await world.dump(2),
-      'the stale value spreads while server 1 still has the tombstone',
-    ).to.deep.equal({
+    expect(await world.dump(2), 'the stale value spreads while server 1 is unreachable').to.deep.equal({
       key: 'v',
       other: 'x',
     });
@@ -167,14 +144,14 @@ describe('a server of the eventually consistent store that has lost its store bu
     await expectEverywhere(world, { new: 'y', other: 'x' });
   });
 
-  it('spreads the writes that only it had, and serves sessions that depend on a write that was overwritten since', async () => {
+  it('spreads the writes that only its journal had, and serves sessions that depend on a write that was overwritten since', async () => {
     await using world = await World.start({ servers: [0, 1, 2] });
-    await world.stabilize();
+    await world.client('b', 0).put('other', 'x');
+    await world.run(SETTLING_MS);
     await world.split([0], [1, 2]);
     const client = world.client('a', 0);
     await client.put('k', 1);
     await client.put('l', 1);
-    await world.run(SETTLING_MS);
     await loseStore(world, 0);
     await world.restart(0);
     client.moveTo(0);
@@ -182,11 +159,27 @@ describe('a server of the eventually consistent store that has lost its store bu
     await world.split([0], [1, 2], true);
     await writing;
     await world.stabilize();
-    await expectEverywhere(world, { k: 2, l: 1 });
+    await expectEverywhere(world, { k: 2, l: 1, other: 'x' });
     for (const server of [0, 1, 2]) {
       client.moveTo(server);
       expect(await client.get('k'), `the session at server ${server}`).to.deep.equal({ value: 2 });
     }
+  });
+
+  it('loses a write that only its store had, and rejects the reads of only the session that made it', async () => {
+    await using world = await World.start({ servers: [0, 1, 2] });
+    await world.stabilize();
+    await world.split([0], [1, 2]);
+    const client = world.client('a', 0);
+    await client.put('lost', 1);
+    await world.run(SETTLING_MS);
+    await loseStore(world, 0);
+    await world.restart(0);
+    await world.split([0], [1, 2], true);
+    await world.stabilize();
+    await expectEverywhere(world, {});
+    expect(await client.get('lost')).to.equal('ERR_DEP');
+    expect(await world.client('b', 0).get('lost')).to.deep.equal({ value: undefined });
   });
 
   it('drops a delayed write to a deleted key during recovery, even if it has also lost its journal', async () => {

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import type { Message } from '../../../../../actors/core/address.ts';
 import type { TraceRecord } from '../../../../../actors/hosts/simulated/index.ts';
-import { NoResponseError, World } from './world.ts';
+import { EVENTUAL_DEFAULTS } from '../../../../../machines/eventual/settings.ts';
+import { expectEverywhere, NoResponseError, World } from './world.ts';
 
 const CHAIN = [
   [0, 1],
@@ -16,11 +17,6 @@ const TREE = [
   [1, 4],
 ] as const;
 const FIVE = [0, 1, 2, 3, 4];
-
-/** Asserts that every running server has exactly these values. */
-async function expectEverywhere(world: World, values: Record<string, unknown>): Promise<void> {
-  for (const server of world.running) expect(await world.dump(server), `${server}`).to.deep.equal(values);
-}
 
 describe('the eventually consistent store', () => {
   it('returns a value that was put on the same server, and undefined for a missing or deleted key', async () => {
@@ -124,7 +120,6 @@ describe('the eventually consistent store', () => {
     await using world = await World.start({ servers: [0, 1, 2], settings: { writeLogBytesMax: 4000 } });
     await world.stabilize();
     await world.kill(2);
-    await world.run(200);
     const client = world.client('a', 0);
     const expected: Record<string, string> = {};
     for (let round = 0; round < 100; round++) {
@@ -133,7 +128,7 @@ describe('the eventually consistent store', () => {
     }
     const { logBytes, logEntries } = await world.status(0);
     expect(logBytes).to.be.within(1, 4000);
-    expect(logEntries).to.be.below(25);
+    expect(logEntries, 'not acknowledged by server 2').to.equal(100);
     await world.restart(2);
     await world.stabilize();
     await expectEverywhere(world, expected);
@@ -207,7 +202,19 @@ describe('the eventually consistent store', () => {
       expect(await reader.get('k')).to.deep.equal({ value: 'new' });
     });
 
-    it('orders its writes after its reads, so a reader of the write cannot miss the value that preceded it', async () => {
+    it('orders its writes after its reads, even at a server that lacks the value that it read', async () => {
+      await using world = await World.start({ servers: [0, 1], links: [] });
+      await world.client('asks', 1).put('k', 'question');
+      const answers = world.client('answers', 1);
+      expect(await answers.get('k')).to.deep.equal({ value: 'question' });
+      answers.moveTo(0);
+      await answers.put('k', 'answer');
+      await world.link(0, 1, true);
+      await world.stabilize();
+      await expectEverywhere(world, { k: 'answer' });
+    });
+
+    it('does not inherit the dependencies of a session whose write it reads', async () => {
       await using world = await World.start({ servers: [0, 1, 2], links: [[0, 1]] });
       await world.stabilize();
       await world.client('asks', 0).put('question', '?');
@@ -218,7 +225,46 @@ describe('the eventually consistent store', () => {
       await answers.put('answer', '!');
       const reader = world.client('reader', 2);
       expect(await reader.get('answer')).to.deep.equal({ value: '!' });
-      expect(await reader.get('question'), 'the key must not appear to be missing').to.equal('ERR_DEP');
+      expect(await reader.get('question')).to.deep.equal({ value: undefined });
+      expect(await answers.get('question'), 'the session that has read the key').to.equal('ERR_DEP');
+    });
+
+    it('does not read a value again after it has seen that value replaced by a concurrent one', async () => {
+      await using world = await World.start({ servers: [0, 1, 2], links: [] });
+      const meet = async (a: number, b: number) => {
+        await world.link(a, b, true);
+        await world.stabilize();
+        await world.link(a, b, false);
+      };
+      const reader = world.client('reader', 1);
+      await reader.put('k', 'middle');
+      await world.client('high', 2).put('k', 'high');
+      await meet(0, 2);
+      // This write supersedes only the value of server 2, so it must also win against the value that lost to that one.
+      await world.client('low', 0).put('k', 'low');
+      expect(await reader.get('k')).to.deep.equal({ value: 'middle' });
+      await meet(1, 2);
+      expect(await reader.get('k')).to.deep.equal({ value: 'high' });
+      await meet(0, 1);
+      expect(await reader.get('k')).to.deep.equal({ value: 'low' });
+    });
+
+    it('keeps reading at its server after it has read a write whose predecessor never arrived there', async () => {
+      await using world = await World.start({ servers: [0, 1] });
+      await world.run(1000);
+      world.host.dropMessages({ types: ['entries'] });
+      await world.client('a', 0).put('dropped', 1);
+      await world.run(10);
+      world.host.dropMessages({ types: ['probe', 'syncPiece'] });
+      await world.client('b', 0).put('delivered', 2);
+      await world.run(100);
+      await world.kill(0);
+      expect(await world.dump(1)).to.deep.equal({ delivered: 2 });
+      const reader = world.client('reader', 1);
+      expect(await reader.get('delivered')).to.deep.equal({ value: 2 });
+      await reader.put('own', 3);
+      expect(await reader.get('own')).to.deep.equal({ value: 3 });
+      expect(await reader.get('dropped')).to.deep.equal({ value: undefined });
     });
 
     it('does not wait for writes that only another session has seen at another server', async () => {
@@ -363,7 +409,7 @@ describe('the eventually consistent store under faults', () => {
     expect(await dumped()).to.equal(200);
   });
 
-  it('collects a tombstone only after all members hold it', async () => {
+  it('collects a tombstone while a member is down, and still deletes the key there when it returns', async () => {
     await using world = await World.start({ servers: [0, 1, 2] });
     const client = world.client('a', 0);
     await client.put('k', 'v');
@@ -371,8 +417,9 @@ describe('the eventually consistent store under faults', () => {
     await world.stabilize();
     await world.kill(2);
     await client.delete('k');
-    await world.run(5000);
-    expect((await world.status(0)).tombstones, 'server 2 has not seen the tombstone').to.equal(1);
+    await world.run(EVENTUAL_DEFAULTS.absenceMs);
+    expect((await world.status(0)).tombstones, 'server 2 may return soon').to.equal(1);
+    for (const server of [0, 1]) await world.forget(server);
     await world.restart(2);
     await world.stabilize();
     await world.run(3000);
@@ -406,6 +453,21 @@ describe('the eventually consistent store under faults', () => {
     await world.restart(9);
     expect((await world.status(9)).tombstones).to.equal(1);
     await world.split([0, 1], [9], true);
+    await world.stabilize();
+    await expectEverywhere(world, { k: 'new' });
+  });
+
+  it('converges after an isolated new server writes a key whose tombstone only some servers have collected', async () => {
+    await using world = await World.start({ servers: [1, 9] });
+    await world.client('a', 9).delete('k');
+    await world.stabilize();
+    await world.forget(1);
+    await world.kill(9);
+    await world.join(0, []);
+    await world.client('b', 0).put('k', 'new');
+    await world.link(0, 1, true);
+    await world.restart(9);
+    expect((await world.status(9)).tombstones).to.equal(1);
     await world.stabilize();
     await expectEverywhere(world, { k: 'new' });
   });
@@ -505,10 +567,10 @@ describe('the eventually consistent store under faults', () => {
     await client.put('m', 3);
     await world.kill(0);
     await world.restart(0);
-    expect(await world.dump(0)).to.deep.equal({ k: 1, l: 2, m: 3 });
+    expect(await world.dump(0), 'k was only in the store').to.deep.equal({ l: 2, m: 3 });
     for (const other of [1, 2]) await world.link(0, other, true);
     await world.stabilize();
-    await expectEverywhere(world, { k: 1, l: 2, m: 3 });
+    await expectEverywhere(world, { l: 2, m: 3 });
   });
 
   it('does not count a completed transfer as held after the store that had its versions is lost', async () => {

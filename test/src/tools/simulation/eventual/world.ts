@@ -1,3 +1,4 @@
+import { expect } from 'chai';
 import type { Address, Envelope, Message } from '../../../../../actors/core/address.ts';
 import {
   SimulatedHost,
@@ -410,6 +411,11 @@ export class TestClient {
     this.session = mergeSessions(this.session, found.session);
     return { value: found.values[0] };
   }
+}
+
+/** Asserts that every running server has exactly these values. */
+export async function expectEverywhere(world: World, values: Record<string, unknown>): Promise<void> {
+  for (const server of world.running) expect(await world.dump(server), `${server}`).to.deep.equal(values);
 }
 
 function linkOf(a: number, b: number): string {

@@ -57,20 +57,27 @@ export const EVENTUAL_BUGS: Readonly<Record<string, Instrument<OpenEventual>>> =
     });
   },
 
-  'a tombstone is collected before all servers have it': (program) => {
-    replaceAction(program, 'replica', 'checkStability', ({ context }) => {
-      const { state }: ReplicaContext = context;
-      state.collect(state.held.clock);
-      return undefined;
-    });
+  'a transfer never compares the versions of the two servers': (program) => {
+    replaceAction(program, 'replica', 'applyPiece', ({ context, event }, original) =>
+      original({ context, event: { ...event, end: event.end && { ...event.end, floor: undefined } } }),
+    );
+  },
+
+  'a read of a missing key ignores the tombstones that were removed': ({ inputs }) => {
+    const { state } = inputs.replica;
+    const read = state.read.bind(state);
+    state.read = (keys, past, bytesMax) => {
+      const result = read(keys, past, bytesMax);
+      const isRemoved = keys.every((key) => state.versions.siblingsOf(key).length === 0);
+      return isRemoved ? { ...result, session: { ...result.session, past } } : result;
+    };
   },
 
   'a server counts the causal past of a session as held': (program) => {
     replaceAction(program, 'replica', 'gather', (args, original) => {
       const { state, waiting }: ReplicaContext = args.context;
       for (const { session } of waiting)
-        for (let at = 0; at < session.past.length; at += 2)
-          state.held.add(session.past[at]!, 1, session.past[at + 1]);
+        for (const writes of [state.held, state.applied]) writes.addRanges(session.past);
       return original(args);
     });
   },
@@ -199,7 +206,7 @@ function keptOf(
 /** Returns a copy of a version read from a run, with its causal order replaced. */
 function withOrder(version: RunReader, order: readonly number[]): RunReader {
   const { origin, counter, key, isTombstone, keySpan, contentsSpan, bytes, start, contents, end } = version;
-  const context = { ...version.context, order };
+  const context = { order, limit: [] };
   return {
     origin,
     counter,

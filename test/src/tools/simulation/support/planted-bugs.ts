@@ -42,6 +42,10 @@ const NO_FAULTS: Strengths = Object.fromEntries(FAULT_NAMES.map((fault) => [faul
  * the others.
  */
 const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings' | 'stormMs' | 'nodes'>>> = {
+  'a read of a missing key ignores the tombstones that were removed': {
+    faults: { partition: 3, cut: 2 },
+    settings: { tombstonesMax: 0 },
+  },
   'a leader serves reads without a round of heartbeats': {
     faults: { ...NO_FAULTS, partition: 3 },
     settings: { electionTimeoutMs: 45, electionSpreadMs: 20, leaseMs: 30 },

@@ -1,11 +1,6 @@
-import { loadServerRecords } from '../../../../../machines/eventual/replica/records.ts';
 import type { Strengths } from '../../../../../src/tools/simulation/faults/index.ts';
 import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
-import {
-  forEventual,
-  forReplicas,
-  forTwoPhaseCommit,
-} from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import { forReplicas, forTwoPhaseCommit } from '../../../../../src/tools/simulation/protocols/instruments.ts';
 import {
   type Instrument,
   replaceAction,
@@ -21,16 +16,6 @@ export interface StoreRareBug {
   readonly settings?: Record<string, unknown>;
   readonly faults?: Strengths;
 }
-
-/** A server that has lost its store counts all writes in its journal as held, and asks no other server. */
-const journalCountsAsHeld = forEventual(({ inputs }, { journal, store }) => {
-  const { state } = inputs.replica;
-  const hadStore = loadServerRecords(journal, store).hasStored;
-  if (!hadStore || store.get(['state']) !== undefined) return;
-  const { origins, counters } = state.versions.index.notIn(state.held);
-  for (const [index, origin] of origins.entries()) state.held.add(origin, counters[index]!);
-  inputs.replica = { ...inputs.replica, isPartial: false };
-});
 
 const fullLogWaits = forReplicas((program) => {
   replaceGuard(
@@ -53,12 +38,6 @@ const stateTransferRestarts = forTwoPhaseCommit((program) => {
 
 /** Bugs in the stores that appear only in rare situations, for guided searches to find. */
 export const STORE_RARE_BUGS: readonly StoreRareBug[] = [
-  {
-    protocol: 'eventual',
-    what: 'a server that has lost its store counts its journaled writes as held',
-    instrument: journalCountsAsHeld,
-    faults: { rot: 2, crash: 3, partition: 3, volatile: 0 },
-  },
   {
     protocol: 'raft',
     what: 'a full log does not trigger an early store write',

@@ -1,5 +1,6 @@
 import { SIMULATED_PROTOCOLS } from '../../../../../../src/tools/simulation/protocols/index.ts';
 import type { PlantedBug } from '../planted-bugs.ts';
+import { FIXED_EVENTUAL_BUGS } from './eventual.ts';
 import type { FixedBug } from './fixed-bug.ts';
 import { FIXED_PAXOS_BUGS } from './paxos.ts';
 import { FIXED_RAFT_BUGS } from './raft.ts';
@@ -11,6 +12,7 @@ export const FIXED_BUGS: readonly FixedBug[] = [
   ...FIXED_PAXOS_BUGS,
   ...FIXED_REPLICATION_BUGS,
   ...FIXED_TRANSACTION_BUGS,
+  ...FIXED_EVENTUAL_BUGS,
 ];
 
 /** Returns the bug in an experiment that draws everything from its seed. */
