@@ -1,7 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import { overrideMachine } from '../actors/xstate/overrides.ts';
 import { replica as eventualReplica } from './eventual/replica/replica.ts';
-import { syncSender } from './eventual/replica/sync-sender.ts';
 import { router } from './eventual/routing/router.ts';
 import { commander } from './paxos/leader/commander.ts';
 import { replica } from './paxos/replica/replica.ts';
@@ -23,7 +22,6 @@ export const LEGACY_NAMES = new Map<AnyStateMachine, Renames>([
   [coordinator, { takeTransactions: 'admitTransactions' }],
   [validator, { tell: 'reportOutcomes' }],
   [participant, { isNoMember: 'isNotMember' }],
-  [syncSender, { isNear: 'isKnownOrNextPiece' }],
   [
     router,
     { sayHello: 'sendHellos', passOn: 'relay', refuse: 'reject', isSound: 'isValid', isHome: 'isLocal' },

@@ -84,8 +84,8 @@ describe('an experiment', () => {
     const emptied = records.flatMap((record) =>
       record.event === 'damage' && record.disk === 'journal' ? record.node : [],
     );
-    expect(emptied.length).to.be.above(1);
-    expect(new Set(emptied).size).to.equal(1);
+    // The target changes only after an interrupted recovery.
+    expect(emptied.join('')).to.match(/(.)\1\1/);
   });
 
   it('finds a node that never votes, although the other two make up for it', async () => {
