@@ -2,7 +2,7 @@
  * An eventually consistent store: every server accepts writes on its own, and a client can move between
  * servers.
  *
- * Run with: npx tsx examples/eventual.ts
+ * Run with: node examples/eventual.ts
  */
 import { createCluster, DependencyError } from 'synod';
 

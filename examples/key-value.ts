@@ -1,7 +1,7 @@
 /**
  * A replicated key-value store that stays available when its leader crashes.
  *
- * Run with: npx tsx examples/key-value.ts
+ * Run with: node examples/key-value.ts
  */
 import { createCluster, kv, openKeyValueStore } from 'synod';
 

@@ -1,7 +1,7 @@
 /**
  * A custom replicated application: named counters.
  *
- * Run with: npx tsx examples/own-application.ts
+ * Run with: node examples/own-application.ts
  */
 import { isMainThread } from 'node:worker_threads';
 import { type Application, createCluster } from 'synod';
@@ -42,6 +42,5 @@ async function main(): Promise<void> {
   console.log('visits:', await client.query(counters, 'visits'));
 }
 
-// The worker threads of the nodes also load this module, and must not start clusters of their own. Avoid
-// top-level await here: under tsx the threads load the module with `require`, which does not support it.
+// The worker threads of the nodes also load this module, and must not start clusters of their own.
 if (isMainThread) void main();

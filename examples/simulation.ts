@@ -1,7 +1,7 @@
 /**
  * A whole cluster simulated in virtual time. The seed determines every event, so each run is reproducible.
  *
- * Run with: npx tsx examples/simulation.ts
+ * Run with: node examples/simulation.ts
  */
 import { kv, openKeyValueStore } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';

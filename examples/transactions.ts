@@ -1,7 +1,7 @@
 /**
  * An atomic transfer between two accounts, using two-phase commit.
  *
- * Run with: npx tsx examples/transactions.ts
+ * Run with: node examples/transactions.ts
  */
 import { createCluster } from 'synod';
 

@@ -46,7 +46,7 @@ const BUNDLERS: Readonly<Record<string, (folder: string) => Promise<unknown>>> =
       bundle: true,
       packages: 'external',
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       format: 'esm',
       outdir: 'out',
     }),
@@ -71,7 +71,7 @@ async function withWebpack(folder: string, changes: WebpackConfiguration = {}): 
   const compiler = webpack({
     context: folder,
     mode: 'production',
-    target: 'node20',
+    target: 'node26',
     entry: { server: './server.js', machines: './machines.js' },
     output: { path: join(folder, 'out'), filename: '[name].js', module: true, library: { type: 'module' } },
     externalsType: 'module',

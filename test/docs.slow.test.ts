@@ -96,14 +96,13 @@ function outputsOf({ text, excerpt }: Block, printed: string): Outputs {
 async function runBlock(block: Block, folder: string, postgres: PostgresServer): Promise<Outputs> {
   if (block.language === 'console') return [await runSession(block, folder), block.text];
   const program = join(folder, 'compiled', `${nameOf(block)}.js`);
-  // These programs refer to their machines by the URL of a source file. The README's programs run with tsx and the
-  // default flags, as a reader's would. The others get the URL of the compiled file, because tsx costs about a
-  // second on each thread.
+  // These programs refer to their machines by the URL of a source file. The README's programs run from source with the
+  // default flags, as a reader's would. The others get the URL of the compiled file, which each thread loads sooner.
   const sources = files.map(({ file }) => file!).filter((file) => block.text.includes(`'./${file}'`));
   if (sources.length > 0 && block.page === 'README.md')
     return outputsOf(
       block,
-      (await run(process.execPath, ['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed,
+      (await run(process.execPath, [join(folder, `${nameOf(block)}.ts`)], folder)).printed,
     );
   for (const file of sources) {
     const compiled = file.replace(/ts$/, 'js');
@@ -189,7 +188,7 @@ describe('the code blocks of the docs', () => {
       );
 
     const check = ['actors', 'check', '--machines', 'report-jobs.ts', '--postgres', postgres().url];
-    const checked = await runNode([MAIN, ...check], folder, { NODE_OPTIONS: '--import tsx' });
+    const checked = await runNode([MAIN, ...check], folder);
     expect(checked.status, checked.printed).to.equal(0);
 
     // Like an open console, an unfinished request keeps its connection busy during the shutdown.

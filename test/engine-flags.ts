@@ -3,24 +3,23 @@
  * memory. Mocha's processes in the quick suite, the tutorial and the commands in the docs keep the default flags.
  */
 
-/** Returns the flags for a short process on the given version of Node.js. */
-export function engineFlagsOf(version: string): string[] {
-  return [
-    // The optimizing compiler would take a third of the time, for code that soon stops running.
-    version.startsWith('v20.') ? '--interrupt-budget=600000' : '--invocation-count-for-turbofan=100000',
-    '--max-inlined-bytecode-size-cumulative=200',
-    // Each thread would collect its heap several times while it loads its modules. The limits of heaps still apply.
-    '--min-semi-space-size=8',
-    '--initial-old-space-size=64',
-    // No core is idle, so helper threads only add the cost of coordinating them.
-    '--single-threaded-gc',
-  ];
-}
+export const ENGINE_FLAGS = [
+  // The optimizing compiler would take a third of the time, for code that soon stops running.
+  '--invocation-count-for-turbofan=100000',
+  '--max-inlined-bytecode-size-cumulative=200',
+  // Each thread would collect its heap several times while it loads its modules. The limits of heaps still apply.
+  '--min-semi-space-size=8',
+  '--initial-old-space-size=64',
+  // No core is idle, so helper threads only add the cost of coordinating them.
+  '--single-threaded-gc',
+];
 
-export const ENGINE_FLAGS = engineFlagsOf(process.version);
-
-/** Added for simulations. Fewer and longer pauses cost less, and virtual time does not notice them. */
-const SIMULATION_FLAGS = [
+/** The flags for simulations. The last value of a flag applies. */
+export const SIMULATION_FLAGS = [
+  ...ENGINE_FLAGS,
+  // A simulation repeats the same code on one thread, so optimizing it pays sooner.
+  '--invocation-count-for-turbofan=10000',
+  // Fewer and longer pauses cost less, and virtual time does not notice them.
   '--min-semi-space-size=64',
   '--initial-old-space-size=1024',
   '--no-incremental-marking',
@@ -31,13 +30,6 @@ const SIMULATION_FLAGS = [
   '--always-sparkplug',
   '--single-threaded',
 ];
-
-/** Returns the flags for a simulation on the given version of Node.js. */
-export function simulationFlagsOf(version: string): string[] {
-  // A simulation repeats the same code on one thread, so optimizing it pays sooner. The last value of a flag applies.
-  const optimization = version.startsWith('v20.') ? [] : ['--invocation-count-for-turbofan=10000'];
-  return [...engineFlagsOf(version), ...SIMULATION_FLAGS, ...optimization];
-}
 
 const MIB = 2 ** 20;
 

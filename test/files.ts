@@ -3,7 +3,7 @@ import { extname, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 
-/** `npm test` runs the compiled tests in dist/test. `npx mocha FILE` runs the sources through tsx. */
+/** `npm test` runs the compiled tests in dist/test. `npx mocha FILE` runs the sources. */
 const EXTENSION = extname(fileURLToPath(import.meta.url));
 export const COMPILED = EXTENSION === '.js';
 
@@ -20,7 +20,7 @@ export function moduleBeside(path: string, besideUrl: string): URL {
 
 /** Returns the `node` arguments that run a module in a child process. */
 export function nodeArguments(module: URL): string[] {
-  return [...(COMPILED ? ENGINE_FLAGS : ['--import', 'tsx']), fileURLToPath(module)];
+  return [...ENGINE_FLAGS, fileURLToPath(module)];
 }
 
 /** Returns the repository's path of a module's source, given the absolute path of that source or its compiled file. */

@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { rejectionOf } from './errors.ts';
-import { COMPILED, moduleBeside, ROOT } from './files.ts';
+import { moduleBeside, ROOT } from './files.ts';
 import { needs } from './requirements.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
 
@@ -21,9 +21,8 @@ describe('installDependencies', () => {
       module.installDependencies(process.argv[1]);
       fs.accessSync(process.argv[1] + '/node_modules/library');
     })`;
-    const loader = COMPILED ? [] : ['--import', 'tsx'];
     const env = { ...process.env, PATH: folder() + delimiter + process.env.PATH };
-    return promisify(execFile)(process.execPath, [...loader, '--eval', script, folder()], { cwd: ROOT, env });
+    return promisify(execFile)(process.execPath, ['--eval', script, folder()], { cwd: ROOT, env });
   }
 
   beforeEach(function () {

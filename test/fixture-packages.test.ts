@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { satisfies } from 'semver';
+import { minVersion, satisfies } from 'semver';
 import { filesUnder, ROOT } from './files.ts';
 import { filesOf, fixturesOf } from './runner/lanes.ts';
 
@@ -25,11 +25,11 @@ describe('npm ci', () => {
     );
   });
 
-  for (const version of ['20.19.0', '22.12.0', '24.0.0'])
-    it(`warns about no engine on Node.js ${version}`, () => {
-      const unsupported = packages.filter(([, { engines }]) => !satisfies(version, engines?.node ?? '*'));
-      expect(unsupported.map(([path]) => path)).to.deep.equal([]);
-    });
+  it('warns about no engine on the oldest supported Node.js', () => {
+    const oldest = minVersion(read('package.json').engines.node)!;
+    const unsupported = packages.filter(([, { engines }]) => !satisfies(oldest, engines?.node ?? '*'));
+    expect(unsupported.map(([path]) => path)).to.deep.equal([]);
+  });
 
   it('installs all that the quick tests need', () => {
     expect(filesOf('quick').filter((file) => fixturesOf(file).length > 0)).to.deep.equal([]);

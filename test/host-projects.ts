@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { ROOT } from './files.ts';
 import { installPackage } from './packed-package.ts';
-import { needs } from './requirements.ts';
 import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 /** Copies fixtures/hosts to a folder, and calls {@link installPackage} for it. */
@@ -28,11 +27,4 @@ export function runIn(project: string, command: string): string {
   });
   expect(status, stdout + stderr).to.equal(0);
   return stdout + stderr;
-}
-
-/** Node.js can require ES modules since 20.19 and 22.12. The machines module of the projects depends on that. */
-export function needsRequireOfModules(this: Mocha.Context): void {
-  // `npx mocha` turns that off in this process.
-  const canRequire = runIn('.', '-p process.features.require_module').trim() === 'true';
-  needs(this, 'a Node.js that can require ES modules', canRequire);
 }

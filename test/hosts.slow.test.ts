@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { ENGINE_FLAGS } from './engine-flags.ts';
 import { ROOT } from './files.ts';
 import { dependenciesOf, installFixture } from './fixture-packages.ts';
-import { createHostProject, needsRequireOfModules, runIn } from './host-projects.ts';
+import { createHostProject, runIn } from './host-projects.ts';
 import { inLongRuns } from './long.ts';
 import { packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
@@ -18,8 +18,6 @@ const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, 'pac
 
 /** Runs the projects in fixtures/hosts. Each of them installs fake timers. */
 describe('the packed package', () => {
-  before(needsRequireOfModules);
-
   const folder = useFolderOnce(async (parent) => {
     const tarball = packPackage(parent);
     createHostProject(tarball, join(parent, 'current'));

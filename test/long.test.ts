@@ -3,9 +3,9 @@ import fc from './fast-check.ts';
 import { isLong, matrix } from './long.ts';
 
 describe('a matrix of real tests', () => {
-  it('has each value of each dimension, and in a long run each combination', () => {
+  it('has each value of each dimension, and in a long run each combination', async () => {
     const dimension = fc.uniqueArray(fc.nat(), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(dimension, dimension, (first, second) => {
         const rows = matrix(first, second);
         expect(new Set(rows.map(([value]) => value))).to.deep.equal(new Set(first));

@@ -83,7 +83,7 @@ describe('the package that npm pack creates', () => {
 
   it('passes publint', () => expectToPass('publint', 'run', tarball, '--strict'));
 
-  // The package has only ES modules, which `require` loads from Node.js 20.19, but attw models Node.js 16. The
+  // The package has only ES modules, which `require` can load, but attw models Node.js 16. The
   // profile `esm-only` would also allow that, but would skip `typesVersions` and every other check of `require`.
   it('passes attw', () =>
     expectToPass('attw', tarball, '--no-definitely-typed', '--ignore-rules', 'cjs-resolves-to-esm'));

@@ -49,7 +49,7 @@ function testOrders(folder: () => string): void {
 
   /** Starts the service, and returns a function that sends it a request. */
   async function start(paymentsUrl: string) {
-    service = spawn(process.execPath, [...ENGINE_FLAGS, '--import', 'tsx', 'server.ts'], {
+    service = spawn(process.execPath, [...ENGINE_FLAGS, 'server.ts'], {
       cwd: folder(),
       env: { ...process.env, PAYMENTS_URL: paymentsUrl, PAYMENTS_TOKEN: 'token' },
       stdio: ['ignore', 'pipe', 'inherit'],

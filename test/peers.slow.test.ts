@@ -17,7 +17,7 @@ describe('npm run bench:peers', () => {
 
   function start(args: string, variables = {}) {
     chmodSync(folder(), 0o755);
-    const child = spawn(process.execPath, ['--import', 'tsx', 'fixtures/peers/run.ts', ...args.split(' ')], {
+    const child = spawn(process.execPath, ['fixtures/peers/run.ts', ...args.split(' ')], {
       cwd: ROOT,
       env: { ...process.env, TMPDIR: folder(), ...variables },
     });

@@ -78,9 +78,9 @@ describe('startup', () => {
 
   it('loads no command for synod --version', () => {
     const asUrl = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
-    const hooks = `export const resolve = (name, context, next) => next(name.includes('command.js') ? 'none:' : name);`;
-    const register = `import { register } from 'node:module'; register(${JSON.stringify(asUrl(hooks))});`;
-    const args = ['--import', asUrl(register), fileURLToPath(built('src/cli/main')), '--version'];
+    const resolve = "(name, context, next) => next(name.endsWith('-command.js') ? 'none:' : name)";
+    const hooks = `import { registerHooks } from 'node:module'; registerHooks({ resolve: ${resolve} });`;
+    const args = ['--import', asUrl(hooks), fileURLToPath(built('src/cli/main')), '--version'];
     expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).to.match(/^\d+\.\d+\.\d+\n$/);
   });
 

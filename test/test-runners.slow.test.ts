@@ -1,14 +1,12 @@
 import { expect } from 'chai';
 import { dependenciesOf, installFixture } from './fixture-packages.ts';
-import { createHostProject, needsRequireOfModules, runIn } from './host-projects.ts';
+import { createHostProject, runIn } from './host-projects.ts';
 import { packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 /** Runs the projects in fixtures/hosts. Each of them installs fake timers. */
 describe('the packed package under other test runners', () => {
-  before(needsRequireOfModules);
-
   const project = useFolderOnce(async (folder) =>
     createHostProject(packPackage(folder), folder, dependenciesOf(installFixture('test-runners'))),
   );

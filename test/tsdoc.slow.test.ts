@@ -35,7 +35,7 @@ const COMPILER_OPTIONS: TypeScript.CompilerOptions = {
   target: ts.ScriptTarget.ESNext,
   module: ts.ModuleKind.NodeNext,
   moduleDetection: ts.ModuleDetectionKind.Force,
-  lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
+  lib: ['lib.esnext.d.ts', 'lib.esnext.disposable.d.ts'],
   types: ['node', 'mocha'],
   typeRoots: [join(root, 'node_modules/@types')],
   strict: true,

@@ -2,13 +2,6 @@ import { types } from 'node:util';
 import { isPrototypeOfBuiltIn } from '../support/realms.ts';
 import { describeValue } from '../support/wording.ts';
 
-declare global {
-  interface String {
-    /** Available since Node.js 20, but TypeScript declares it only in the es2024 library. */
-    isWellFormed(): boolean;
-  }
-}
-
 /** The maximum nesting depth of arrays and objects. Deeper and circular data is rejected. */
 export const DEPTH_MAX = 1000;
 

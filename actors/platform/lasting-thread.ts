@@ -61,7 +61,8 @@ export class LastingThread {
     signal?.addEventListener('abort', () => void this.end(), { once: true });
     // A pool that is destroyed rejects its tasks without the cause.
     const running = this.#pool
-      .run(task, options)
+      // Piscina infers the type of `transferList` from the wrong overload of `postMessage`.
+      .run(task, options as Parameters<Piscina['run']>[1])
       .catch((error: Error) => Promise.reject(this.#failure ?? error));
     const [worker] = this.#pool.threads;
     if (worker !== undefined && worker !== this.#worker) this.#track(worker);

@@ -4,7 +4,7 @@ import { ProcessLimitError } from './thread-errors.ts';
 
 const MIB = 1024 ** 2;
 
-/** The 590 MiB of address space that Node.js 20 reserves per thread, plus room for the heap to grow. */
+/** The address space that Node.js reserves per thread, plus room for the heap to grow. */
 const THREAD_ADDRESS_BYTES = 768 * MIB;
 
 /**

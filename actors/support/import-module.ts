@@ -58,7 +58,7 @@ function withCommonJsExports(namespace: Module): Module {
   const exports = namespace.default;
   if (!isObject(exports) || !Object.values(require.cache).some((loaded) => loaded?.exports === exports))
     return namespace;
-  // Node.js 23 and later repeat the default export under this name.
+  // Node.js repeats the default export under this name.
   const { 'module.exports': _, ...found } = namespace;
   // The names that were found stay first, because stored locations of actor logic depend on their order.
   return isObjectLiteral(exports) || '__esModule' in exports ? { ...found, ...exports } : found;

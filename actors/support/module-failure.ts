@@ -64,9 +64,9 @@ function problemInFile(url: string, error: LoadError): Diagnosis | undefined {
     case 'ERR_UNKNOWN_FILE_EXTENSION': {
       const file = / for (.*)$/.exec(message)?.[1] ?? '';
       if (!isTypeScript(file)) return undefined;
-      const orStrip = file.endsWith('x') ? '' : ', or use the type stripping of Node.js 22.18 or later';
+      const orStrip = file.endsWith('x') ? '' : ', or remove the flag that turns off type stripping';
       return [
-        `${file} is TypeScript, and Node.js ${process.versions.node} has no loader for it here`,
+        `${file} is TypeScript, and Node.js has no loader for it here`,
         `Either ${COMPILE_OR_LOADER}${orStrip} (docs/actors/toolchains.md#typescript). The transforms of a test runner do not apply to this module. ${USE_PLUGIN}`,
       ];
     }

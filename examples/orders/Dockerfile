@@ -1,5 +1,5 @@
-# Node.js 24 runs TypeScript files without a loader.
-FROM node:24-slim
+# Node.js runs TypeScript files without a loader.
+FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /app
 

@@ -27,7 +27,7 @@ export const guards = {
 export const actions = {
   replayStep({ context }: OnlyContext): Effect[] {
     const { state } = context;
-    for (let count = 0; count < STEP_OPERATIONS && state.isReplaying && !waitsForStore(context); )
+    for (let count = 0; count < STEP_OPERATIONS && state.isReplaying && !waitsForStore(context);)
       count += state.replayNext();
     return answerWaiting(context);
   },

@@ -8,7 +8,7 @@ export async function minimize<Item>(
 ): Promise<readonly Item[]> {
   let shortest = items;
   for (let size = Math.ceil(items.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let first = 0; first < shortest.length; ) {
+    for (let first = 0; first < shortest.length;) {
       const shorter = await tryRemove(shortest, first, size);
       if (shorter === undefined) first += size;
       else shortest = shorter;

@@ -76,7 +76,7 @@ export class TraceFile implements Disposable {
     this.#characters = 0;
     if (this.#failure !== undefined) return;
     try {
-      for (let written = 0; written < bytes.length; ) {
+      for (let written = 0; written < bytes.length;) {
         written += writeSync(this.#descriptor, bytes, written);
       }
     } catch (error) {

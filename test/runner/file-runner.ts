@@ -1,8 +1,8 @@
 /* Runs each compiled test file in a process of its own, so that no file can disturb another. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
-import { engineFlagsOf, GLIBC_TUNABLES, simulationFlagsOf } from '../engine-flags.ts';
+import { ENGINE_FLAGS, GLIBC_TUNABLES, SIMULATION_FLAGS } from '../engine-flags.ts';
 import { compiledOf, ROOT } from '../files.ts';
 import { BACKGROUND_TEST_MS_MAX, CLOSING_MS_MAX, TEST_MS_MAX } from '../timeouts.ts';
 import { REPEAT_PREFIX, repeatCommand } from './repeat-command.ts';
@@ -24,8 +24,6 @@ export interface Job {
   readonly env?: NodeJS.ProcessEnv;
   /** Whether to use the processor mostly when other files leave it idle. */
   readonly isBackground?: boolean;
-  /** The path of another Node.js. */
-  readonly program?: string | undefined;
 }
 
 export interface FileResult {
@@ -49,17 +47,10 @@ export function stopOnSignals(): void {
     });
 }
 
-export async function runFile({
-  file,
-  flags = [],
-  env: variables,
-  isBackground,
-  program = process.execPath,
-}: Job): Promise<FileResult> {
+export async function runFile({ file, flags = [], env: variables, isBackground }: Job): Promise<FileResult> {
   const env = { GLIBC_TUNABLES, ...process.env, ...variables };
-  const version = execFileSync(program, ['--version'], { encoding: 'utf8' });
-  const engine = isBackground ? simulationFlagsOf(version) : engineFlagsOf(version);
-  const child = spawn(program, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
+  const engine = isBackground ? SIMULATION_FLAGS : ENGINE_FLAGS;
+  const child = spawn(process.execPath, [...engine, ...MOCHA, ...flags, compiledOf(file)], {
     cwd: ROOT,
     env,
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -73,9 +73,6 @@ const REAL_TIME = new RegExp(
     .join('|'),
 );
 
-/** The tests of the code that relies on async hooks, native modules, or the built-in types of the engine. */
-const NEAR_RUNTIME = /\/(?:platform|encoding|support|lmdb|disk|data|services|monitoring|functions|testing)\//;
-
 /** The text of these helpers says nothing about the tests that import them. */
 const UNREAD = ['test/runner/lanes.ts', 'test/fixture-packages.ts'];
 
@@ -108,11 +105,6 @@ export function fixturesOf(file: string): string[] {
 
 export function needsPackage(file: string): boolean {
   return /\bpackPackage\(/.test(textOf(file));
-}
-
-/** Returns whether another version of Node.js could change the result of a file. The others only compute. */
-export function dependsOnRuntime(file: string): boolean {
-  return NEAR_RUNTIME.test(file) || REAL_TIME.test(textOf(file));
 }
 
 function laneOf(file: string): Lane {

@@ -11,7 +11,7 @@ function commandFor(file: string): string {
 
 describe('test/processor-times.tsv', () => {
   const [, ...rows] = readFileSync(new URL('test/processor-times.tsv', ROOT), 'utf8').trim().split('\n');
-  const measured = rows.map((row) => row.split('\t')[2]!);
+  const measured = rows.map((row) => row.split('\t')[1]!);
   const tests = filesUnder('test').filter((file) => file.endsWith('.test.ts'));
 
   it('has a row for every test file', () => {

@@ -11,7 +11,6 @@ import { packPackage } from '../packed-package.ts';
 import { PostgresServer } from '../postgres-server.ts';
 import { conclude, type FileResult, type Job, runJobs, stopOnSignals } from './file-runner.ts';
 import {
-  dependsOnRuntime,
   filesOf,
   fixturesOf,
   LANES,
@@ -28,11 +27,7 @@ const flags = firstFlag < 0 ? [] : given.splice(firstFlag);
 const selectors = given.filter((argument) => argument !== 'quick');
 
 const all: (Job & { readonly lane: Lane })[] = LANES.filter((lane) => lane !== 'quick').flatMap((lane) =>
-  filesOf(lane).map((file) => {
-    const isBackground = lane === 'simulations';
-    const program = isBackground && !dependsOnRuntime(file) ? process.env.SYNOD_SIMULATION_NODE : undefined;
-    return { file, lane, flags, isBackground, program };
-  }),
+  filesOf(lane).map((file) => ({ file, lane, flags, isBackground: lane === 'simulations' })),
 );
 // `.ci/install-runtimes` installs this server. It cannot use the files of an older one.
 const { SYNOD_RUNTIMES: runtimes } = process.env;

@@ -59,18 +59,16 @@ export function longestFirst<Job extends { readonly file: string }>(jobs: readon
   return jobs.toSorted((a, b) => positionOf(a) - positionOf(b));
 }
 
-/** Replaces the rows of these files. CI runs some files in two suites, which differ in their version of Node.js. */
+/** Replaces the rows of these files. */
 function saveTimes(times: readonly FileTime[]): void {
   const [header, ...lines] = readFileSync(SAVED, 'utf8').trim().split('\n');
-  const major = Number.parseInt(process.versions.node, 10);
   const rows = new Map<string, number>();
-  for (const [seconds, node, file] of lines.map((line) => line.split('\t')))
-    if (existsSync(new URL(file!, ROOT))) rows.set(`${node}\t${file}`, Number(seconds));
-  for (const { file, processorS } of times)
-    if (file.endsWith('.test.ts')) rows.set(`${major}\t${file}`, processorS);
+  for (const [seconds, file] of lines.map((line) => line.split('\t')))
+    if (existsSync(new URL(file!, ROOT))) rows.set(file!, Number(seconds));
+  for (const { file, processorS } of times) if (file.endsWith('.test.ts')) rows.set(file, processorS);
   const sorted = [...rows]
     .sort(([, a], [, b]) => b - a)
-    .map(([row, seconds]) => `${seconds.toFixed(1)}\t${row}`);
+    .map(([file, seconds]) => `${seconds.toFixed(1)}\t${file}`);
   writeFileSync(SAVED, `${[header, ...sorted].join('\n')}\n`);
 }
 

@@ -10,8 +10,8 @@ import { seeds } from '../seeds.ts';
 describe('specimen', () => {
   it('passes with seeds', () => expect([...seeds(3)]).to.have.length(3));
 
-  it('passes with a property', () => {
-    fc.assert(
+  it('passes with a property', async () => {
+    await fc.assert(
       fc.property(fc.nat(), (number) => console.log(`drawn ${number}`)),
       { numRuns: 3 },
     );
@@ -21,8 +21,8 @@ describe('specimen', () => {
     for (const seed of seeds(5)) expect(seed).not.to.equal(12);
   });
 
-  it('has a cause', () => {
-    fc.assert(fc.property(fc.constant(1), (number) => void expect(number).to.equal(2)));
+  it('has a cause', async () => {
+    await fc.assert(fc.property(fc.constant(1), (number) => void expect(number).to.equal(2)));
   });
 
   it('leaks', async () => {

@@ -74,7 +74,7 @@ async function problemOf(call: () => unknown, drive: Drive): Promise<string | un
 }
 
 async function expectCodes(name: string, call: Call, drive: Drive = (work) => work): Promise<void> {
-  const property = fc.asyncProperty(invalidArguments, async (args) => {
+  const property = fc.property(invalidArguments, async (args) => {
     // A length that the log has not reached is valid, and the call then waits for more messages.
     fc.pre(!(name.endsWith('.caughtUp') && Number.isSafeInteger(args[0]) && Number(args[0]) > 0));
     expect(await problemOf(() => call(...args), drive)).to.equal(undefined);

@@ -57,7 +57,7 @@ export class Bundler {
 export function framesIn(bundle: Uint8Array): ChannelFrame[] {
   const view = new DataView(bundle.buffer, bundle.byteOffset);
   const frames: ChannelFrame[] = [];
-  for (let offset = 0; offset < bundle.byteLength; ) {
+  for (let offset = 0; offset < bundle.byteLength;) {
     const start = offset + HEADER.bytes;
     const end = start + view.getUint32(offset + HEADER.lengthOffset);
     frames.push({ channel: view.getUint16(offset), frame: bundle.subarray(start, end) });

@@ -452,7 +452,7 @@ export class ThreadHost implements Host {
         );
       this.#threads.keepSpare();
     } catch (reason) {
-      // Stopping a thread during an import can abort Node.js 24.14 to 24.16 (nodejs/node#63323). So if one node has
+      // Stopping a thread during an import can abort Node.js (nodejs/node#63323). So if one node has
       // failed, the others finish loading first, which `loadingMsMax` limits. A wait for admission has no limit.
       const mayWait =
         this.#options.network === undefined && !incarnations.some(({ outcome }) => outcome.wasKilled);

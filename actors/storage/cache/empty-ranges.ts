@@ -67,7 +67,7 @@ export class EmptyRanges {
 
   #firstEndingAfter(key: string): number {
     let low = 0;
-    for (let high = this.#ranges.length; low < high; ) {
+    for (let high = this.#ranges.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (compareKeys(this.#ranges[middle]!.to, key) <= 0) low = middle + 1;
       else high = middle;

@@ -181,7 +181,7 @@ export class RecordMemory {
     const added = bytes + OVERHEAD_BYTES;
     const bytesMax =
       this.#bytesMax + this.unwrittenBytes + this.changes.size * OVERHEAD_BYTES - OVERHEAD_BYTES;
-    for (let left = added * EXAMINED_PER_ADDED; this.#bytes > bytesMax && this.#bytes > 0 && left > 0; )
+    for (let left = added * EXAMINED_PER_ADDED; this.#bytes > bytesMax && this.#bytes > 0 && left > 0;)
       left -= this.#evictOldest();
   }
 

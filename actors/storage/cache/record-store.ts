@@ -331,7 +331,7 @@ export class RecordStore {
     };
     this.#readsSinceStackCheck += 1;
     this.#checkStack();
-    for (let seek: string | undefined = start; seek !== undefined; ) {
+    for (let seek: string | undefined = start; seek !== undefined;) {
       const visited = this.#visit(seek);
       seek = undefined;
       for (const [key, stored] of visited) {

@@ -47,7 +47,7 @@ export class SortedKeys {
   /** Yields the keys from `start` on, as strings. The iterator is invalid after the next {@link add}. */
   *from(start: Span): IterableIterator<string> {
     // Each block is found by its first key, because another scan may split blocks between two steps.
-    for (let first = start; ; ) {
+    for (let first = start; ;) {
       const { keys, end } = this.#sortedBlockOf(first);
       for (let index = this.#firstAtOrAfter(keys, keys.length, first); index < keys.length; index++)
         yield readKeyText(this.#keyAt(keys[index]!));
@@ -59,7 +59,7 @@ export class SortedKeys {
   /** Returns the index of the block whose range contains `key`. */
   #blockOf(key: Span): number {
     let low = 0;
-    for (let high = this.#blocks.length - 1; low < high; ) {
+    for (let high = this.#blocks.length - 1; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#keyAt(this.#blocks[middle]!.end!).compare(key) <= 0) low = middle + 1;
       else high = middle;
@@ -107,7 +107,7 @@ export class SortedKeys {
   /** Searches the first `count` keys, which must be in order. */
   #firstAtOrAfter(keys: readonly number[], count: number, key: Span): number {
     let low = 0;
-    for (let high = count; low < high; ) {
+    for (let high = count; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#keyAt(keys[middle]!).compare(key) < 0) low = middle + 1;
       else high = middle;

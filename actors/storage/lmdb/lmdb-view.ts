@@ -75,7 +75,7 @@ export class LmdbView implements JournalView, Disposable {
     const { start: first, end } = boundsBelow(prefix, from);
     if (end.byteLength > KEY_BYTES_MAX) return;
     try {
-      for (let start: Buffer | undefined = first; start !== undefined; ) {
+      for (let start: Buffer | undefined = first; start !== undefined;) {
         const tables = this.#tables;
         const hasTables = !tables.isEmpty;
         const entries: Entries = hasTables

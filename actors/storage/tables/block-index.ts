@@ -48,7 +48,7 @@ export class BlockIndex {
    */
   indexOf(key: Span): number {
     let low = 0;
-    for (let high = this.length; low < high; ) {
+    for (let high = this.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#keyAt(this.#starts[middle]!).compare(key) < 0) low = middle + 1;
       else high = middle;

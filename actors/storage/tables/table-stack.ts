@@ -300,7 +300,7 @@ export class TableStack {
     const writes = set.writes();
     let liveBytes = 0;
     let addedBytes = 0;
-    for (let stepBytes = 0; writes.next(); ) {
+    for (let stepBytes = 0; writes.next();) {
       const { key, record } = writes.write;
       const bytes = WRITE_HEADER_BYTES + key.length + record.length;
       const storedBytes = this.#environment.recordBytesOf(key);

@@ -147,7 +147,7 @@ export class WriteAheadLog {
     const bytes = segmentsFor(entryBytesOf(sizeAt(extent, 0))) * SEGMENT_BYTES;
     if (bytes > SEGMENT_BYTES && start + bytes <= this.#bytes) extent = this.read(start, bytes);
     const entries: LogEntry[] = [];
-    for (let offset = 0; offset < extent.length; ) {
+    for (let offset = 0; offset < extent.length;) {
       const sequence = first + entries.length;
       const run = sequenceAt(extent, offset) === sequence ? this.#runAt(extent, offset) : undefined;
       if (run === undefined) break;

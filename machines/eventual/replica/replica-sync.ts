@@ -174,8 +174,7 @@ function applyPiece(args: Arguments): Effect[] {
       checkClock(context, end.floor ?? NO_CLOCK);
     }
     if (run.byteLength > 0) state.applyVersions(run);
-    for (const version = new RunReader(run); version.next(); )
-      sync.named.add(version.origin, version.counter);
+    for (const version = new RunReader(run); version.next();) sync.named.add(version.origin, version.counter);
     sync.named.addRanges(kept);
     sync.nonce = nonce;
     sync.piece += 1;

@@ -464,7 +464,7 @@ export class ServerState {
   #replayLog(first: number, run: Uint8Array): void {
     let last = first - 1;
     orCorrupt(`log ${first}`, () => {
-      for (const version = new RunReader(run); version.next(); ) last = version.counter;
+      for (const version = new RunReader(run); version.next();) last = version.counter;
       this.#apply(run, true);
     });
     this.#journal.noteLog({ first, last });

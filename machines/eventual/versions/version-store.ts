@@ -160,7 +160,7 @@ export class VersionStore {
   prefetch(run: Uint8Array): void {
     if (this.#byKey.size < PREFETCH_KEYS_MIN) return;
     let count = 0;
-    for (const version = new RunReader(run); count < hashes.length && version.next(); )
+    for (const version = new RunReader(run); count < hashes.length && version.next();)
       hashes[count++] = hashOf(version.keySpan);
     this.records.prefetch(hashes, count);
   }

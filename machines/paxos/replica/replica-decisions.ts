@@ -61,7 +61,7 @@ export const actions = {
 function applyDecided({ context }: OnlyContext): Effect[] {
   const { log, state } = context;
   const effects: Effect[] = [];
-  for (let batch = log.decided.get(state.applied + 1); batch !== undefined; ) {
+  for (let batch = log.decided.get(state.applied + 1); batch !== undefined;) {
     effects.push(...applyNext(context, batch));
     batch = log.decided.get(state.applied + 1);
   }

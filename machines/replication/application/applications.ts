@@ -206,7 +206,7 @@ export class Applications {
    * `writes`. Returns true when no records remain.
    */
   packTaken(writes: JournalWrite[], bytesMax: number): boolean {
-    for (let bytes = 0; this.#taking.length > 0; ) {
+    for (let bytes = 0; this.#taking.length > 0;) {
       const part = this.#taking[0]!.records.packTaken(bytesMax - bytes);
       if (part.write !== undefined) writes.push(part.write);
       if (!part.isDone) return false;

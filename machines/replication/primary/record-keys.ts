@@ -48,7 +48,7 @@ export function isRecordKey(key: string): boolean {
 /** Decodes a key produced by {@link recordKeyOf}. */
 export function journalKeyOf(recordKey: string): JournalKey {
   const key: (string | number)[] = [];
-  for (let at = 0; at < recordKey.length; ) {
+  for (let at = 0; at < recordKey.length;) {
     if (recordKey[at] === NUMBER_TAG) {
       key.push(Number(recordKey.slice(at + 1, at + 1 + DIGITS)));
       at += 1 + DIGITS;

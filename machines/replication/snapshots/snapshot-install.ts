@@ -73,7 +73,7 @@ export function clearGeneration(generation: number): JournalWrite[] {
 export function generationsIn(store: JournalView): Set<number> {
   const generations = new Set<number>();
   for (const table of [SESSION, DATA]) {
-    for (let next = 0; ; ) {
+    for (let next = 0; ;) {
       const [first] = store.range([table], [table, next]);
       if (first === undefined) break;
       const generation = Number(first[0][1]);

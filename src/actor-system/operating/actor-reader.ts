@@ -296,7 +296,7 @@ export class ActorReader {
     for (const [index, shard] of shards.entries()) {
       // An actor reappears if it starts during the listing, or in time order, if its state changes.
       const seen = new Set<string>();
-      for (let position: Position | undefined = start; position !== undefined; ) {
+      for (let position: Position | undefined = start; position !== undefined;) {
         if (remaining === 0) return;
         const result: ActorPage = (position === start && firstPages[index]) || (await ask(shard, position));
         if (filter.terms !== undefined && hasOtherCode(firstPages[0]!, result)) {

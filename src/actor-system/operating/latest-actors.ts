@@ -35,7 +35,7 @@ export async function* latestActors(
   expected: number,
 ): AsyncGenerator<ListedActor> {
   const share = Math.min(PAGE_ACTORS - 1, Math.ceil((1.5 * expected) / shards.length) + 4);
-  for (let before = Math.ceil(enteredBefore); before > 0; ) {
+  for (let before = Math.ceil(enteredBefore); before > 0;) {
     let since = await startOfLast(share, shards[0]!, 0, before);
     let pages: ActorPage[];
     for (;;) {
@@ -57,7 +57,7 @@ async function startOfLast(count: number, read: TimeReader, since: number, befor
   let low = since;
   let high = before;
   let missing = count;
-  for (let probe = low; high - low > 1; ) {
+  for (let probe = low; high - low > 1;) {
     const { actors, next } = await read(cursorAt(probe), high, PAGE_ACTORS);
     const start = actors.at(-missing)?.enteredAt;
     if (next !== undefined) low = start ?? probe;

@@ -91,7 +91,7 @@ export class QueueReader {
     wanted: Pick<JobsInquiry, 'name' | 'phase'>,
     limits: CallLimits,
   ): AsyncGenerator<ListedJob, undefined> {
-    for (let from: ListedJob | undefined; ; ) {
+    for (let from: ListedJob | undefined; ;) {
       const countMax = Math.max(
         PAGE.ofShardMin,
         Math.ceil((from ? PAGE.later : PAGE.first) / this.#shards.length),

@@ -39,7 +39,7 @@ export class DrainedWaits {
     void this.#pollUntil(following.signal);
     await quiesced.finally(() => following.abort());
     // Later waits do not count, or a steady stream of requests would use up the whole drain.
-    for (let waits = pending(); waits.length > 0; ) {
+    for (let waits = pending(); waits.length > 0;) {
       await this.#poll(waits);
       const left = new Set(pending());
       waits = waits.filter((wait) => left.has(wait) && this.#mayBeWorking(wait));

@@ -218,7 +218,7 @@ function discardSome(state: ApplicationState): void {
   const tickets = pairOf(state.get(DISCARDS_KEY));
   if (tickets === undefined) return;
   let [ticket, next] = tickets;
-  for (let budget = DISCARDS_MAX; budget > 0 && ticket < next; ) {
+  for (let budget = DISCARDS_MAX; budget > 0 && ticket < next;) {
     const [number, left] = pairOf(state.get(discardKey(ticket))) ?? [0, 0];
     const kept = Math.max(0, left - budget);
     for (let id = left; id > kept; id -= 1) state.delete(messageKey(number, id));

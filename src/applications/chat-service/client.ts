@@ -164,7 +164,7 @@ async function allAccounts(
   options: WaitOptions | undefined,
 ): Promise<readonly string[] | ChatStatus> {
   const accounts: string[] = [];
-  for (let from: number | null = 0; from !== null; ) {
+  for (let from: number | null = 0; from !== null;) {
     const page: ChatServiceAnswer = await client.query(
       chatService,
       chatServiceQuery.list(pattern, from),
@@ -200,7 +200,7 @@ async function tryReadMessages(
 ): Promise<readonly ChatMessage[] | ChatStatus | undefined> {
   const messages: ChatMessage[] = [];
   let account: number | undefined;
-  for (let from: number | null = id; from !== null; ) {
+  for (let from: number | null = id; from !== null;) {
     const page: ChatServiceAnswer = await client.query(
       chatService,
       chatServiceQuery.fetch(name, from),

@@ -44,7 +44,7 @@ function matches(steps: readonly Step[], name: readonly string[]): boolean {
 
 function stepsOf(pattern: readonly string[]): Step[] {
   const steps: Step[] = [];
-  for (let at = 0; at < pattern.length; ) {
+  for (let at = 0; at < pattern.length;) {
     const character = pattern[at]!;
     const end = character === '[' ? endOfClass(pattern, at) : -1;
     if (end >= 0) {

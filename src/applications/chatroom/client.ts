@@ -152,7 +152,7 @@ class Member implements Chatroom {
   }
 
   async #pollUpdates(node: number): Promise<void> {
-    for (let version = 0; !this.#closed; ) {
+    for (let version = 0; !this.#closed;) {
       if (!(await this.#cluster.whenUp(node))) return;
       const update = await this.#client.follow(chatroom, chatQuery.log(this.#length), version, node);
       if (update === undefined) continue;

@@ -87,7 +87,7 @@ export function openKeyValueStore(client: Client): KeyValueStore {
       checkOptions(SCAN_OPTIONS, scanOptions);
       const { limit = Number.POSITIVE_INFINITY, ...options } = scanOptions;
       let left = limit;
-      for (let from: string | null = prefix; from !== null && left > 0; ) {
+      for (let from: string | null = prefix; from !== null && left > 0;) {
         const query = kvQuery.scan(prefix, from, ...(left < 1000 ? [left] : []));
         const page: KvPage = pageFrom(await client.query(kv, query, options));
         for (const [key, value] of page.entries) {

@@ -160,7 +160,7 @@ export class StoreSession implements GatewayUser, Sender {
     const name = attachment?.name;
     if (server !== undefined && name === undefined) return false;
     const writes: WriteStep[] = [];
-    for (let bytes = 0; bytes < WRITE_BYTES_MAX; ) {
+    for (let bytes = 0; bytes < WRITE_BYTES_MAX;) {
       const step = this.#nextStepUpTo(position);
       if (step?.kind !== 'write') break;
       this.#steps.shift();

@@ -268,7 +268,7 @@ export class Commits implements GatewayUser {
     const below = commits.first;
     let hasSent = false;
     let needsProbe = false;
-    for (let first = from; first < commits.next; ) {
+    for (let first = from; first < commits.next;) {
       const transactions = this.#takeDue(commits, first, nowMs);
       if (transactions.length > 0) {
         const oldest = commits.at(first)!;
@@ -300,7 +300,7 @@ export class Commits implements GatewayUser {
   /** Returns the consecutive due transactions that fit in one message, and marks them as sent. */
   #takeDue(commits: CommitSession['commits'], from: number, nowMs: number): Uint8Array[] {
     const transactions: Uint8Array[] = [];
-    for (let bytes = 0; transactions.length < TRANSACTIONS_MAX && bytes < BYTES_MAX; ) {
+    for (let bytes = 0; transactions.length < TRANSACTIONS_MAX && bytes < BYTES_MAX;) {
       const commit = commits.at(from + transactions.length);
       if (commit === undefined || !this.#isDue(commit, nowMs)) break;
       commit.sentMs = nowMs;

@@ -204,7 +204,7 @@ async function* framesOf(
         path,
         `it has format ${format}, which this release cannot read. Upgrade Synod`,
       );
-    for (let readBytes = 0; ; ) {
+    for (let readBytes = 0; ;) {
       throwIfAborted(signal, 'restore');
       onProgress?.(readBytes / size);
       const length = Buffer.from(await reader.read(LENGTH_BYTES)).readUInt32LE();
@@ -260,7 +260,7 @@ class CheckedReader {
 
   async #next(length: number): Promise<Uint8Array> {
     const bytes = Buffer.allocUnsafeSlow(length);
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       const { bytesRead } = await this.#file.read(bytes, filled, length - filled);
       if (bytesRead === 0) throw new BadBackupError(this.#path, 'it is truncated');
       filled += bytesRead;

@@ -40,7 +40,7 @@ export async function* readSnapshot(
     // A healthy node responds only after its next write to disk, which a short timeout must not interrupt.
     const offerMs = Math.max(timeoutMs, RESPONSE_MS_MAX);
     const offer: SnapshotOffer = requireResponse(await requests.ask(node, backup, 'snapshotOffer', offerMs));
-    for (let cursor: SnapshotCursor | null = null; ; ) {
+    for (let cursor: SnapshotCursor | null = null; ;) {
       const request = requestAt(offer, cursor);
       const sender = `snapshotSender/${ticket}`;
       const { piece }: SnapshotPiece = requireResponse(

@@ -52,7 +52,7 @@ export class EventualServers {
    * @throws UnreachableError if the server is down, or goes down.
    */
   async *entries(name: string): AsyncIterableIterator<[key: string, value: StoreValue]> {
-    for (let after: string | undefined, hasMore = true; hasMore; ) {
+    for (let after: string | undefined, hasMore = true; hasMore;) {
       const from = after;
       const piece = await this.#requests.ask(
         name,

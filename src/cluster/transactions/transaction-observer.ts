@@ -111,7 +111,7 @@ export class TransactionObserver {
   /** Returns a follower's committed entries in key order, or undefined if it does not respond. */
   async store(node: string): Promise<(readonly [key: string, value: Value])[] | undefined> {
     const entries: (readonly [string, Value])[] = [];
-    for (let start: string | null = ''; start !== null; ) {
+    for (let start: string | null = ''; start !== null;) {
       const request = scanFrom(start);
       const page: Page | undefined = await this.#requests.ask(node, request, 'page', PAGE_MS_MAX);
       if (page === undefined) return undefined;
@@ -143,7 +143,7 @@ export class TransactionObserver {
   async journal(node: string): Promise<RecordLine[] | undefined> {
     const role = node === this.#leader ? COORDINATOR : PARTICIPANT;
     const records: RecordLine[] = [];
-    for (let start: number | null = 0; start !== null; ) {
+    for (let start: number | null = 0; start !== null;) {
       const page: JournalPage | undefined = await this.#requests.ask(
         node,
         journalFrom(start),

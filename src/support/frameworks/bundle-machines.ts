@@ -43,7 +43,7 @@ export async function bundleMachines(
       write: false,
       platform: 'node',
       format: 'esm',
-      target: 'node20',
+      target: 'node26',
       // Bundling renames classes and functions whose names collide, and machines may depend on an error's name.
       keepNames: true,
       ...(external === 'all' ? { packages: 'external' } : { external: ['synod', 'xstate', ...external] }),

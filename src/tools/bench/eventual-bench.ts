@@ -226,7 +226,7 @@ async function measureWorkload(
 async function warmUp(run: EventualRun, commands: readonly StoreCommand[], putsMax: number): Promise<void> {
   const clients = commands.flatMap((command) => (command.command === 'joinClient' ? [command.client] : []));
   const endMs = performance.now() + WORKLOAD_WARM_UP.ms;
-  for (let put = 0; put < putsMax && performance.now() < endMs; ) {
+  for (let put = 0; put < putsMax && performance.now() < endMs;) {
     for (let started = 0; started < WORKLOAD_WARM_UP.inFlight; started++, put++)
       void run.put(clients[put % clients.length]!, `warm-up-${put % 1000}`, 'warm');
     await run.writesDone();

@@ -55,7 +55,7 @@ async function* merge(streams: readonly AsyncGenerator<Message, void>[]): AsyncG
     wake();
   };
   for (const index of streams.keys()) void pull(index);
-  for (let open = streams.length; open > 0; ) {
+  for (let open = streams.length; open > 0;) {
     if (ready.length === 0) await new Promise<void>((resolve) => (wake = resolve));
     const [index, message] = ready.shift()!;
     if (message === undefined) open -= 1;

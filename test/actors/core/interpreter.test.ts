@@ -178,10 +178,10 @@ function run(machine: AnyStateMachine, events: readonly Event[], inspecting: boo
 }
 
 describe('Interpreter', () => {
-  it('matches XState for events that do not change the state value', () => {
+  it('matches XState for events that do not change the state value', async () => {
     const type = fc.constantFrom('COUNT', 'MAYBE', 'RESET', 'NAME', 'SWITCH', 'ABOVE', 'UNKNOWN');
     const events = fc.array(fc.record({ type, by: fc.integer({ min: 0, max: 2 }) }), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(events, (sequence) => {
         expect(run(counting, sequence, false)).to.deep.equal(run(counting, sequence, true));
       }),
@@ -189,7 +189,7 @@ describe('Interpreter', () => {
     );
   });
 
-  it('matches XState when states with timers are exited and re-entered', () => {
+  it('matches XState when states with timers are exited and re-entered', async () => {
     const [timers] = [run(timed, [{ type: 'HEAR' }, { type: 'MOVE' }, { type: 'COUNT' }], true)].map((seen) =>
       seen.flatMap((each) => (Array.isArray(each) && each[0] === 'start' ? [String(each[1])] : [])),
     );
@@ -198,7 +198,7 @@ describe('Interpreter', () => {
     const events = fc.array(fc.record({ type: fc.constantFrom(...own, ...new Set(timers)) }), {
       maxLength: 30,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(events, (sequence) => {
         expect(run(timed, sequence, false)).to.deep.equal(run(timed, sequence, true));
       }),

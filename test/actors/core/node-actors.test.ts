@@ -139,7 +139,7 @@ describe('NodeActors', () => {
       for (const key of ['50', '19']) receive({ type: 'wait' }, `n/puppet/${key}`);
       runTurns();
       const firedMs: number[] = [];
-      for (let fired = 0; clock.nextMs !== undefined; ) {
+      for (let fired = 0; clock.nextMs !== undefined;) {
         pass(clock.nextMs - clock.now());
         for (; fired < received.length; fired++) firedMs.push(clock.now());
       }

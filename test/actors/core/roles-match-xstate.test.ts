@@ -95,8 +95,8 @@ describe('roles compared with createActor', () => {
     expect(supported).to.be.at.least(25);
   });
 
-  it('behave the same for random machines', () => {
-    fc.assert(
+  it('behave the same for random machines', async () => {
+    await fc.assert(
       fc.property(randomStates.map(withoutChildren), fc.nat(), (states, seed) =>
         compare(withNamedActions(specimenOf(states)), seed),
       ),

@@ -19,16 +19,16 @@ const part = fc.oneof(
 const keys = fc.array(part, { minLength: 1, maxLength: 4 });
 
 describe('key encoding', () => {
-  it('decodes an encoded key to the original key', () => {
-    fc.assert(
+  it('decodes an encoded key to the original key', async () => {
+    await fc.assert(
       fc.property(keys, (key) => {
         expect(keyOf(keyBytes(key))).to.deep.equal(key);
       }),
     );
   });
 
-  it('writes the same bytes with writeKey as with keyBytes, within keyBytesMax', () => {
-    fc.assert(
+  it('writes the same bytes with writeKey as with keyBytes, within keyBytesMax', async () => {
+    await fc.assert(
       fc.property(keys, (key) => {
         const target = Buffer.alloc(keyBytesMax(key) + 2, 0xee);
         const end = writeKey(key, target, 1);
@@ -39,8 +39,8 @@ describe('key encoding', () => {
     expect(() => writeKey([0.5], Buffer.alloc(8), 0)).to.throw(RangeError);
   });
 
-  it('sorts key bytes in the same order as encoded key strings', () => {
-    fc.assert(
+  it('sorts key bytes in the same order as encoded key strings', async () => {
+    await fc.assert(
       fc.property(keys, keys, (a, b) => {
         const order = encodeKey(a) < encodeKey(b) ? -1 : encodeKey(a) > encodeKey(b) ? 1 : 0;
         expect(keyBytes(a).compare(keyBytes(b))).to.equal(order);
@@ -48,8 +48,8 @@ describe('key encoding', () => {
     );
   });
 
-  it('places a key within the bounds of a prefix exactly when it extends that prefix', () => {
-    fc.assert(
+  it('places a key within the bounds of a prefix exactly when it extends that prefix', async () => {
+    await fc.assert(
       fc.property(keys, fc.array(part, { maxLength: 3 }), keys, (prefix, rest, other) => {
         const { start, end } = boundsBelow(prefix);
         const isBelow = (key: JournalKey): boolean => {

@@ -29,8 +29,8 @@ const anything = fc.anything({
 });
 
 describe('PackedReader', () => {
-  it('decodes arbitrary values exactly as msgpackr does', () => {
-    fc.assert(
+  it('decodes arbitrary values exactly as msgpackr does', async () => {
+    await fc.assert(
       fc.property(anything, (value) => {
         const bytes = pack([value, 'behind it']);
         expect(unpack(bytes)).to.deep.equal(msgpackr.unpack(bytes));
@@ -46,8 +46,8 @@ describe('PackedReader', () => {
     }
   });
 
-  it('rejects truncated data and trailing bytes', () => {
-    fc.assert(
+  it('rejects truncated data and trailing bytes', async () => {
+    await fc.assert(
       fc.property(anything, fc.nat(), (value, cut) => {
         const bytes = pack(value);
         expect(() => unpack(bytes.subarray(0, cut % bytes.length))).to.throw();

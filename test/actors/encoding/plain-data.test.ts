@@ -42,8 +42,8 @@ function stored(value: unknown): { readonly bytes: Buffer; readonly start: numbe
 }
 
 describe('plain data', () => {
-  it('copies a value to exactly what would be read back from disk', () => {
-    fc.assert(
+  it('copies a value to exactly what would be read back from disk', async () => {
+    await fc.assert(
       fc.property(plainData, (value) => {
         const { bytes, start, end } = stored(value);
         expect(readPayload(bytes, start, end)).to.deep.equal(plainCopy(value));
@@ -85,9 +85,9 @@ describe('plain data', () => {
     expect(estimateBytes([{ a: 'x'.repeat(1000) }])).to.be.within(1000, 1200);
   });
 
-  it('writes a payload as msgpack of exactly the size that payloadBytes returns', () => {
+  it('writes a payload as msgpack of exactly the size that payloadBytes returns', async () => {
     const value = fc.oneof(plainData, fc.string({ unit: 'binary', maxLength: 700 }));
-    fc.assert(
+    await fc.assert(
       fc.property(value, (value) => {
         const { bytes, start, end } = stored(value);
         expect(plainCopy(unpack(bytes.subarray(start, end)))).to.deep.equal(plainCopy(value));
@@ -98,7 +98,7 @@ describe('plain data', () => {
 });
 
 describe('compareKeys', () => {
-  it('orders keys by their UTF-8 bytes', () => {
+  it('orders keys by their UTF-8 bytes', async () => {
     // The boundaries of the ranges in which UTF-16 and UTF-8 sort differently.
     const letter = fc.constantFrom(
       '',
@@ -115,7 +115,7 @@ describe('compareKeys', () => {
       fc.array(letter, { maxLength: 5 }).map((letters) => letters.join('')),
       text,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(key, key, (a, b) => {
         expect(Math.sign(compareKeys(a, b))).to.equal(Buffer.compare(Buffer.from(a), Buffer.from(b)));
       }),

@@ -112,7 +112,7 @@ describe('MemoryJournal', () => {
     }
   });
 
-  it('matches a reference model under random puts, deletes, clears and snapshots', () => {
+  it('matches a reference model under random puts, deletes, clears and snapshots', async () => {
     const part = fc.oneof(fc.nat(5), fc.constantFrom('', 'a', 'ab', 'b', '\x00', 'ü'));
     const key = fc.array(part, { minLength: 1, maxLength: 3 });
     const write = fc.oneof(
@@ -120,7 +120,7 @@ describe('MemoryJournal', () => {
       { weight: 2, arbitrary: fc.record({ delete: key }) },
       { weight: 1, arbitrary: fc.record({ clear: fc.array(part, { maxLength: 2 }) }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { maxLength: 60 }), (writes) => {
         const journal = new MemoryJournal();
         const model = new Map<string, JournalKey>();

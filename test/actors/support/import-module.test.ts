@@ -12,7 +12,6 @@ import { useTemporaryFolder } from '../../temporary-folder.ts';
 
 const ESM = 'export const order = 1;';
 const MACHINE = '{ getStateNodeById() {}, provide() {} }';
-const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
 
 describe('importModule', () => {
   const folder = useTemporaryFolder();
@@ -78,7 +77,7 @@ describe('importModule', () => {
     expect(await messageOf(`${pathToFileURL(folder())}/a#b/m.mjs`)).to.match(/contains #.*pathToFileURL/);
   });
 
-  const failures: readonly (readonly [string, Record<string, string>, RegExp, boolean?])[] = [
+  const failures: readonly (readonly [string, Record<string, string>, RegExp])[] = [
     ['a missing package', { 'm.mjs': 'import "no-such";' }, /imports is missing: .*'no-such'.*Install/],
     [
       'a missing package in CommonJS',
@@ -114,34 +113,25 @@ describe('importModule', () => {
       /Correct the definition of the machine$/,
     ],
     [
-      'TypeScript without a loader',
-      { 'm.mts': 'let a: 1;' },
+      'TSX without a loader',
+      { 'm.tsx': 'let a: 1;' },
       /is TypeScript.*node --import tsx.*NODE_OPTIONS='--import tsx' npx synod/,
-      !stripsTypes,
     ],
     [
-      'an import of TypeScript without a loader',
-      { 'm.mjs': 'import "./a.mts";', 'a.mts': '' },
-      /a\.mts is TypeScript/,
-      !stripsTypes,
+      'an import of TSX without a loader',
+      { 'm.mjs': 'import "./a.tsx";', 'a.tsx': '' },
+      /a\.tsx is TypeScript/,
     ],
-    ['an enum', { 'm.mts': 'enum A {}' }, /cannot erase.*enum.*m\.mts:1.*erasableSyntaxOnly/, stripsTypes],
-    ['TypeScript in node_modules', { 'node_modules/a/m.mts': ESM }, /node_modules.*Compile/, stripsTypes],
-    [
-      'an import of a compiled file',
-      { 'm.mts': 'import "./a.mjs";', 'a.mts': '' },
-      /Only a\.mts exists/,
-      stripsTypes,
-    ],
+    ['an enum', { 'm.mts': 'enum A {}' }, /cannot erase.*enum.*m\.mts:1.*erasableSyntaxOnly/],
+    ['TypeScript in node_modules', { 'node_modules/a/m.mts': ESM }, /node_modules.*Compile/],
+    ['an import of a compiled file', { 'm.mts': 'import "./a.mjs";', 'a.mts': '' }, /Only a\.mts exists/],
     [
       'an import of a type',
       { 'm.mts': 'import { A } from "./a.mts";', 'a.mts': 'export type A = 1;' },
       /import type/,
-      stripsTypes,
     ],
   ];
-  // Node.js fails differently if it strips types. CI runs this file on one version that does and one that does not.
-  for (const [title, files, expected] of failures.filter(([, , , applies = true]) => applies))
+  for (const [title, files, expected] of failures)
     it(`names the cause and the fix for ${title}`, async function () {
       needs(this, 'compiled tests, because a loader changes the errors', COMPILED);
       expect(await messageOf(write(files))).to.match(expected);

@@ -115,8 +115,8 @@ describe('option validation', () => {
     expect(errorMessageOf({ ...VALID, times: { beatMs: 100, silenceMs: 101 } })).to.equal(undefined);
   });
 
-  it('accepts only numbers within the range for a numeric rule', () => {
-    fc.assert(
+  it('accepts only numbers within the range for a numeric rule', async () => {
+    await fc.assert(
       fc.property(fc.anything(), fc.double(), (value, min) => {
         fc.pre(!Number.isNaN(min));
         if (number(min).accepts(value)) expect(value).to.be.a('number').that.is.at.least(min);
@@ -126,8 +126,8 @@ describe('option validation', () => {
     );
   });
 
-  it('throws only BadOptionError for arbitrary input', () => {
-    fc.assert(
+  it('throws only BadOptionError for arbitrary input', async () => {
+    await fc.assert(
       fc.property(fc.anything({ withBigInt: true, withDate: true }), (value) => void errorMessageOf(value)),
     );
   });

@@ -38,10 +38,9 @@ describe('the XState adapter', () => {
   function runWithoutAssign(...args: string[]): { status: number | null; output: string } {
     const asUrl = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
     const stub = asUrl('export const createMachine = () => ({});');
-    const hooks = `export const resolve = (name, context, next) => next(name === 'xstate' ? ${JSON.stringify(stub)} : name);`;
-    const register = `import { register } from 'node:module'; register(${JSON.stringify(asUrl(hooks))});`;
-    // Node.js 26 deprecates `register`, whose replacement does not exist in Node.js 20.
-    const flags = ['--no-deprecation', '--import', asUrl(register)];
+    const resolve = `(name, context, next) => next(name === 'xstate' ? ${JSON.stringify(stub)} : name)`;
+    const hooks = `import { registerHooks } from 'node:module'; registerHooks({ resolve: ${resolve} });`;
+    const flags = ['--import', asUrl(hooks)];
     const { status, stdout, stderr } = spawnSync(process.execPath, [...flags, ...args]);
     return { status, output: `${stdout}${stderr}` };
   }

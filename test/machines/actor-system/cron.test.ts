@@ -57,7 +57,7 @@ describe('cron', () => {
       expect(await system.runs()).to.deep.equal(expected);
     });
 
-  it('has one occurrence on each day around a change of the clocks, whenever its state is entered', () => {
+  it('has one occurrence on each day around a change of the clocks, whenever its state is entered', async () => {
     const changes = [
       ['Europe/Berlin', '03-31'],
       ['Europe/Berlin', '10-27'],
@@ -69,7 +69,7 @@ describe('cron', () => {
       ['Australia/Lord_Howe', '10-05'],
     ] as const;
     const times = fc.tuple(fc.constantFrom(0, 15, 30, 59), fc.constantFrom(0, 1, 2, 3, 23));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...changes), times, fc.nat(180), ([timeZone, day], time, workMinutes) => {
         const { nextMs } = scheduleOf(cron(`${time.join(' ')} * * *`, { timeZone }))!;
         for (let ms = nextMs(at(`${day}T00:00`) - 2 * DAY), count = 0; count < 4; count++) {

@@ -9,16 +9,14 @@ describe('differential tests of random machines against createActor', () => {
   for (const mode of MODES)
     it(mode, async () => {
       await fc.assert(
-        fc.asyncProperty(randomStates, fc.nat(1000), (states, seed) =>
-          expectSame(specimenOf(states), mode, seed),
-        ),
+        fc.property(randomStates, fc.nat(1000), (states, seed) => expectSame(specimenOf(states), mode, seed)),
         { numRuns: MACHINES },
       );
     });
 
   it('restarts of machines whose regions target their own history', async () => {
     await fc.assert(
-      fc.asyncProperty(randomHistories, fc.nat(1000), (states, seed) =>
+      fc.property(randomHistories, fc.nat(1000), (states, seed) =>
         expectSame(specimenOf(states), 'restarts', seed),
       ),
       { numRuns: 2 * MACHINES },

@@ -18,8 +18,8 @@ describe('ballots (PMMC, section 2.2)', () => {
     expect(shuffled.sort(compareBallots)).to.deep.equal(ordered);
   });
 
-  it('form a total order', () => {
-    fc.assert(
+  it('form a total order', async () => {
+    await fc.assert(
       fc.property(anyBallot, anyBallot, anyBallot, (a, b, c) => {
         expect(compareBallots(a, b) === 0).to.equal(a.round === b.round && a.leader === b.leader);
         expect(Math.sign(compareBallots(a, b))).to.equal(0 - Math.sign(compareBallots(b, a)));
@@ -30,8 +30,8 @@ describe('ballots (PMMC, section 2.2)', () => {
     );
   });
 
-  it('`ballotAbove` returns a higher ballot that belongs to the given leader', () => {
-    fc.assert(
+  it('`ballotAbove` returns a higher ballot that belongs to the given leader', async () => {
+    await fc.assert(
       fc.property(anyBallot, fc.constantFrom('a', 'b'), (seen, leader) => {
         expect(compareBallots(ballotAbove(seen, leader), seen)).to.be.above(0);
         expect(ballotAbove(seen, leader).leader).to.equal(leader);

@@ -34,8 +34,8 @@ function mayDecide({ voters: old, nextVoters }: Configuration, agrees: (node: st
 }
 
 describe('a configuration (thesis, chapter 4)', () => {
-  it('requires a majority of the voters for a quorum, and both majorities if it is joint (section 4.3)', () => {
-    fc.assert(
+  it('requires a majority of the voters for a quorum, and both majorities if it is joint (section 4.3)', async () => {
+    await fc.assert(
       fc.property(configurations, fc.subarray(NODES), (given, agreeing) => {
         const agrees = (node: string) => agreeing.includes(node);
         expect(isQuorum(given, agrees)).to.equal(mayDecide(given, agrees));
@@ -43,8 +43,8 @@ describe('a configuration (thesis, chapter 4)', () => {
     );
   });
 
-  it('computes the highest value that a quorum has reached', () => {
-    fc.assert(
+  it('computes the highest value that a quorum has reached', async () => {
+    await fc.assert(
       fc.property(configurations, fc.array(fc.nat(9), { minLength: 6, maxLength: 6 }), (given, reached) => {
         const reachedBy = (node: string) => reached[NODES.indexOf(node)]!;
         let highest = 0;
@@ -56,7 +56,7 @@ describe('a configuration (thesis, chapter 4)', () => {
     );
   });
 
-  it('has intersecting quorums, including across consecutive steps of a membership change', () => {
+  it('has intersecting quorums, including across consecutive steps of a membership change', async () => {
     const deciding = (given: Configuration) =>
       fc.subarray(NODES).filter((group) => mayDecide(given, (node) => group.includes(node)));
     const step = fc.tuple(voters, voters).chain(([from, to]) => {
@@ -71,7 +71,7 @@ describe('a configuration (thesis, chapter 4)', () => {
         )
         .chain(([now, next]) => fc.tuple(fc.constant([now, next] as const), deciding(now), deciding(next)));
     });
-    fc.assert(
+    await fc.assert(
       fc.property(step, ([[now, next], some, others]) => {
         expect(isQuorum(now, (node) => some.includes(node))).to.equal(true);
         expect(isQuorum(next, (node) => others.includes(node))).to.equal(true);

@@ -253,7 +253,7 @@ describe('a Raft follower (thesis, section 3.5)', () => {
     });
   });
 
-  it("matches the leader's log up to the acknowledged index, even if messages are reordered or duplicated", () => {
+  it("matches the leader's log up to the acknowledged index, even if messages are reordered or duplicated", async () => {
     // A sequence of leaders. Each keeps a prefix of the previous leader's log and appends entries in its own
     // term.
     const leaders = fc.array(
@@ -268,7 +268,7 @@ describe('a Raft follower (thesis, section 3.5)', () => {
       }),
       { minLength: 1, maxLength: 5 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(leaders, (given) => {
         let driver = new ServerDriver();
         let leader: number[] = [];

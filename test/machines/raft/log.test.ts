@@ -108,8 +108,8 @@ const diverged = fc
   });
 
 describe("a server's log (thesis, section 3.5)", () => {
-  it('matches a reference model under any sequence of appends, truncations and compactions', () => {
-    fc.assert(
+  it('matches a reference model under any sequence of appends, truncations and compactions', async () => {
+    await fc.assert(
       fc.property(steps, (given) => {
         const log = logAfter(at(0, 0), INITIAL_CONFIGURATION);
         const naive: NaiveLog = { all: [], gone: 0 };
@@ -148,8 +148,8 @@ describe("a server's log (thesis, section 3.5)", () => {
     expect([log.base.index, log.commitIndex, lastIndex(log)]).to.deep.equal([5, 7, 8]);
   });
 
-  it('compares logs by last term, then by length, in the up-to-date check (section 3.6.1)', () => {
-    fc.assert(
+  it('compares logs by last term, then by length, in the up-to-date check (section 3.6.1)', async () => {
+    await fc.assert(
       fc.property(terms, terms, (some, others) => {
         const [a, b] = [lastPosition(logOf(some)), lastPosition(logOf(others))];
         const isNewer = a.term !== b.term ? a.term > b.term : a.index >= b.index;
@@ -188,8 +188,8 @@ describe('the consistency check (thesis, section 3.5)', () => {
     expect(conflictAt(logOf([2, 2], at(4, 2)), at(6, 4))).to.deep.equal(at(5, 2));
   });
 
-  it('converges on a matching index in about one step per term', () => {
-    fc.assert(
+  it('converges on a matching index in about one step per term', async () => {
+    await fc.assert(
       fc.property(diverged, ({ leader, follower, shared, base }) => {
         const ours = logOf(leader);
         const theirs = logOf(follower);

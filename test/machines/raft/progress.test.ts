@@ -52,13 +52,13 @@ describe("the leader's progress record for a follower (thesis, sections 3.5 and 
     expect(firstUnacknowledged(progress), 'with nothing in flight').to.equal(4);
   });
 
-  it('keeps nextIndex above matchIndex and its byte count exact under any sequence of replies', () => {
+  it('keeps nextIndex above matchIndex and its byte count exact under any sequence of replies', async () => {
     const step = fc.oneof(
       fc.record({ do: fc.constant('send' as const), count: fc.integer({ min: 0, max: 4 }) }),
       fc.record({ do: fc.constant('match' as const), part: fc.double({ min: 0, max: 1, noNaN: true }) }),
       fc.record({ do: fc.constant('probe' as const), part: fc.double({ min: 0, max: 1, noNaN: true }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (given) => {
         const progress = unknownProgress(0, 0);
         let furthest = 0;

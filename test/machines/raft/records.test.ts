@@ -99,7 +99,7 @@ describe("a server's records (thesis, figure 3.1: persistent state)", () => {
     });
   });
 
-  it('reproduce the log after any sequence of appends, truncations, compactions and resets', () => {
+  it('reproduce the log after any sequence of appends, truncations, compactions and resets', async () => {
     const step = fc.oneof(
       { weight: 3, arbitrary: fc.record({ do: fc.constant('append' as const), entry: entries }) },
       fc.record({
@@ -108,7 +108,7 @@ describe("a server's records (thesis, figure 3.1: persistent state)", () => {
       }),
       fc.record({ do: fc.constant('reset' as const), ahead: fc.integer({ min: 1, max: 5 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 25 }), (given) => {
         const journal = new MemoryJournal();
         let log = logAfter(at(0, 0), initialConfiguration(INITIAL_VOTERS));

@@ -55,7 +55,7 @@ function installing(driver = replicaOn()) {
 }
 
 function installAll({ asked, pieceFor, give: deliver, flush, role }: ReturnType<typeof installing>): void {
-  for (let effects = asked; ; ) {
+  for (let effects = asked; ;) {
     effects = deliver(pieceFor(effects));
     if (role.is('log.installing.switching')) return;
     // The replica requests only a limited number of pieces ahead of the flush.

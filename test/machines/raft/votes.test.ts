@@ -92,7 +92,7 @@ describe('vote granting', () => {
       );
     });
 
-    it('never votes for two candidates in one term, under any order of requests and restarts', () => {
+    it('never votes for two candidates in one term, under any order of requests and restarts', async () => {
       const ask = fc.record({
         from: fc.constantFrom('1', '2'),
         term: fc.integer({ min: 1, max: 6 }),
@@ -100,7 +100,7 @@ describe('vote granting', () => {
         isTransfer: fc.boolean(),
         next: fc.constantFrom('nothing', 'restart', 'wait'),
       });
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(ask, { maxLength: 30 }), (asked) => {
           const votes = new Map<number, string>();
           let driver = leaderless();

@@ -294,7 +294,7 @@ describe('ReplicatedState', () => {
     });
   });
 
-  it('reaches the same state after any crash and replay as without the crash', () => {
+  it('reaches the same state after any crash and replay as without the crash', async () => {
     const add = fc.record({
       do: fc.constant('add' as const),
       session: fc.integer({ min: 1, max: 3 }),
@@ -314,7 +314,7 @@ describe('ReplicatedState', () => {
       { weight: 3, arbitrary: fc.record({ do: fc.constant('flush' as const) }) },
       { weight: 2, arbitrary: fc.record({ do: fc.constant('crash' as const), landed: fc.nat(1) }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
         const slots: { chunk: Uint8Array; outcomes: Outcome[] }[] = [];
         const witness = onJournal();

@@ -3,13 +3,13 @@ import { RetransmissionWindow } from '../../../machines/shared/retransmission-wi
 import fc from '../../fast-check.ts';
 
 describe('RetransmissionWindow', () => {
-  it('matches a map of the unacknowledged items while it grows, wraps and is acknowledged out of order', () => {
+  it('matches a map of the unacknowledged items while it grows, wraps and is acknowledged out of order', async () => {
     const round = fc.record({
       pushes: fc.nat(100),
       inOrder: fc.nat(100),
       offsets: fc.array(fc.integer({ min: -2, max: 130 })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(round, { maxLength: 20 }), (rounds) => {
         const window = new RetransmissionWindow<{ number: number }>();
         const model = new Map<number, { number: number }>();

@@ -8,7 +8,7 @@ const SETTINGS = { writeBehindMs: 20, writeBehindMsMax: 8000, writeBehindBytes: 
  */
 function writtenAtMs(changedBytes: (ms: number) => number, settings = SETTINGS): number {
   const pace = new WritePace();
-  for (let ms = 0; ; ) {
+  for (let ms = 0; ;) {
     pace.beginInterval(changedBytes(ms));
     ms += settings.writeBehindMs;
     if (pace.isDue(changedBytes(ms), settings)) return ms;

@@ -76,47 +76,51 @@ describe('LockTable', () => {
     expect(table.areReadable(['k'])).to.equal(false);
   });
 
-  it('eventually grants every request, and never grants conflicting locks together', () => {
+  it('eventually grants every request, and never grants conflicting locks together', async () => {
     const keys = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { maxLength: 3 });
     const request = fc.record({ exclusive: keys, shared: keys, leavesEarly: fc.boolean() });
-    fc.assert(
-      fc.property(fc.array(request, { maxLength: 12 }), fc.infiniteStream(fc.nat()), (requests, randoms) => {
-        const table = new LockTable<Owner>();
-        const holding = new Set<Owner>();
-        const waiting = new Set<Owner>();
-        const draw = (set: Set<Owner>): Owner => [...set][randoms.next().value % set.size]!;
-        const take = (owners: readonly Owner[]) => {
-          for (const each of owners) {
-            expect(waiting.delete(each), each.name).to.equal(true);
-            hold(each);
+    await fc.assert(
+      fc.property(
+        fc.array(request, { maxLength: 12 }),
+        fc.iterator(fc.nat(), { minLength: Number.POSITIVE_INFINITY }),
+        (requests, randoms) => {
+          const table = new LockTable<Owner>();
+          const holding = new Set<Owner>();
+          const waiting = new Set<Owner>();
+          const draw = (set: Set<Owner>): Owner => [...set][randoms.next().value % set.size]!;
+          const take = (owners: readonly Owner[]) => {
+            for (const each of owners) {
+              expect(waiting.delete(each), each.name).to.equal(true);
+              hold(each);
+            }
+          };
+          const hold = (each: Owner) => {
+            for (const other of holding) expect(areCompatible(each, other)).to.equal(true);
+            holding.add(each);
+          };
+          requests.forEach(({ exclusive, shared, leavesEarly }, number) => {
+            const each = owner(
+              String(number),
+              exclusive,
+              shared.filter((key) => !exclusive.includes(key)),
+            );
+            if (table.request(each)) hold(each);
+            else waiting.add(each);
+            if (leavesEarly && waiting.size > 0) {
+              const leaver = draw(waiting);
+              waiting.delete(leaver);
+              take(table.release(leaver));
+            }
+          });
+          while (holding.size > 0) {
+            const next = draw(holding);
+            holding.delete(next);
+            take(table.release(next));
           }
-        };
-        const hold = (each: Owner) => {
-          for (const other of holding) expect(areCompatible(each, other)).to.equal(true);
-          holding.add(each);
-        };
-        requests.forEach(({ exclusive, shared, leavesEarly }, number) => {
-          const each = owner(
-            String(number),
-            exclusive,
-            shared.filter((key) => !exclusive.includes(key)),
-          );
-          if (table.request(each)) hold(each);
-          else waiting.add(each);
-          if (leavesEarly && waiting.size > 0) {
-            const leaver = draw(waiting);
-            waiting.delete(leaver);
-            take(table.release(leaver));
-          }
-        });
-        while (holding.size > 0) {
-          const next = draw(holding);
-          holding.delete(next);
-          take(table.release(next));
-        }
-        expect([...waiting], 'owners that are still waiting').to.deep.equal([]);
-        expect(table.size).to.equal(0);
-      }),
+          expect([...waiting], 'owners that are still waiting').to.deep.equal([]);
+          expect(table.size).to.equal(0);
+        },
+      ),
     );
   });
 });

@@ -45,8 +45,8 @@ function plain(transaction: Transaction): unknown {
 }
 
 describe('transaction encoding', () => {
-  it('round-trips transactions, individually and in a group', () => {
-    fc.assert(
+  it('round-trips transactions, individually and in a group', async () => {
+    await fc.assert(
       fc.property(fc.array(anyTransaction, { maxLength: 4 }), (transactions) => {
         const packed = transactions.map(encodeTransaction);
         expect(packed.map(decodeTransaction).map(plain)).to.deep.equal(transactions.map(plain));
@@ -94,8 +94,8 @@ describe('transaction encoding', () => {
     expect(() => decodeTransaction(Uint8Array.of(...bytes, 0xc0))).to.throw(BadTransactionError);
   });
 
-  it('throws only BadTransactionError on random or corrupted bytes', () => {
-    fc.assert(
+  it('throws only BadTransactionError on random or corrupted bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), fc.nat(), (noise, index) => {
         const bytes = Buffer.from(encoded({ reads: [['a', 3]], writes: [['b', 'value']] }));
         bytes.set(noise.subarray(0, bytes.byteLength - (index % bytes.byteLength)), index % bytes.byteLength);

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
-import { collect } from '../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { createTestSystem } from '../../../src/tools/testing/index.ts';
 import { codeOf } from '../../errors.ts';
 import { type Any, never, started } from './functions/harness.ts';
@@ -8,7 +7,7 @@ import { type Any, never, started } from './functions/harness.ts';
 const FOREVER = { timeoutMs: Number.POSITIVE_INFINITY };
 
 async function historyOf(actor: Any): Promise<string[]> {
-  return (await collect<Any>(actor.history())).map(({ event, value }) => `${event.type} ${value}`);
+  return (await Array.fromAsync<Any>(actor.history())).map(({ event, value }) => `${event.type} ${value}`);
 }
 
 describe('a change that a load makes', () => {

@@ -44,7 +44,7 @@ describe('the prepare script', () => {
 
   it('builds a fresh checkout, skips a current one, and always builds for npm pack', () => {
     const { scripts } = JSON.parse(readFileSync(inCheckout('package.json'), 'utf8'));
-    const build = `npm run build:clean && node --import tsx ${STAMP} finish && echo built`;
+    const build = `npm run build:clean && node ${STAMP} finish && echo built`;
     writeFileSync(
       at('package.json'),
       JSON.stringify({ name: 'a', version: '1.0.0', type: 'module', scripts: { ...scripts, build } }),

@@ -20,7 +20,7 @@ describe('synod serve with certificates', () => {
     const node = workplace.start(serveIn(workplace, address, tls));
     const output = ended(node);
     try {
-      for (let log = ''; !log.includes('(SYNOD_CERTIFICATE_EXPIRED)'); )
+      for (let log = ''; !log.includes('(SYNOD_CERTIFICATE_EXPIRED)');)
         log += await once(node.stdout!, 'data');
       const options = { members: [address], tls: credentialsOf('client'), timeoutMs: WAIT_MS_MAX };
       const warnings: Error[] = [];

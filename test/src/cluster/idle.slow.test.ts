@@ -13,7 +13,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Resolves when the nodes have sent no messages for 300 ms. */
 async function waitUntilIdle(cluster: Cluster | EventualCluster): Promise<void> {
-  for (let before = -1; ; ) {
+  for (let before = -1; ;) {
     const { messages } = await cluster.tally();
     if (messages === before) return;
     before = messages;

@@ -33,7 +33,7 @@ describe('createCluster when no node can load its program', () => {
     it(`reports the cause if the module ${how}`, async () => {
       const module = `data:text/javascript,${encodeURIComponent(code)}`;
       const application = { name: 'echo', module, apply: () => 1, query: () => 1 };
-      // The limit must outlast the thread's own imports, during which stopping it can abort Node.js 24 (nodejs/node#63323).
+      // The limit must outlast the thread's own imports, during which stopping it can abort Node.js (nodejs/node#63323).
       const limit = expected === 'SYNOD_START_FAILED' ? { loadingMsMax: 1000 } : {};
       const error = await errorOf(createCluster({ ...options, application, ...limit }));
       expect(error).to.have.property('code', expected);

@@ -35,8 +35,8 @@ describe('the check for rounded integers in JSON', () => {
     for (const json of [...exact, ...others]) expect(isRejected(json), json).to.equal(false);
   });
 
-  it('accepts every number as JavaScript writes it', () => {
-    fc.assert(fc.property(fc.double(), (number) => !isRejected(JSON.stringify(number))));
+  it('accepts every number as JavaScript writes it', async () => {
+    await fc.assert(fc.property(fc.double(), (number) => !isRejected(JSON.stringify(number))));
   });
 
   it('takes linear time, and abbreviates a long number', () => {

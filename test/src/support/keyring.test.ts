@@ -37,7 +37,7 @@ describe('Keyring', () => {
     expect(headers.size).to.equal(100);
   });
 
-  it('returns every value, and detects every changed, missing or added byte, and another context', () => {
+  it('returns every value, and detects every changed, missing or added byte, and another context', async () => {
     const [writer, reader] = [ringOf({ k1: K1 }, 'k1'), ringOf({ k1: K1, k2: K2 }, 'k2')];
     const property = fc.property(
       fc.uint8Array(),
@@ -55,7 +55,7 @@ describe('Keyring', () => {
         expect(thrownBy(() => decrypt(reader, value, 'there')).code).to.equal('SYNOD_DECRYPTION_FAILED');
       },
     );
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it('names a missing or wrong key, and accepts a plain value only on request', () => {

@@ -58,7 +58,7 @@ export function testAgentPage(folder: () => string): void {
   });
 
   async function start(env: Record<string, string>) {
-    const service = spawn(process.execPath, [...ENGINE_FLAGS, '--import', 'tsx', 'server.ts'], {
+    const service = spawn(process.execPath, [...ENGINE_FLAGS, 'server.ts'], {
       cwd: folder(),
       env: { ...process.env, DATABASE_URL: '', DATA: newPath(), ...env },
       stdio: ['ignore', 'pipe', 'inherit'],

@@ -85,7 +85,7 @@ describe('connectActor', () => {
 
   for (const seed of seeds(2, 50))
     it(`applies each call once and in order, and misses no event, on a faulty network (seed ${seed})`, async () => {
-      const draws = fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 1000 });
+      const draws = await fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 1000 });
       const faults = new Set<number>();
       const faulty: Handler = async (request) => {
         const draw = draws.pop()!;

@@ -203,7 +203,7 @@ describe('multiplexed streams', () => {
 
   for (const seed of seeds(2, 50))
     it(`repeat, reorder and skip nothing while their set changes on a faulty network (seed ${seed})`, async () => {
-      const draws = fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 5000 });
+      const draws = await fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 5000 });
       const replicas = [multiplexing(), multiplexing()];
       const isFaulty = seed % 2 === 0;
       // The pauses grow with each fault.

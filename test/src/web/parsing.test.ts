@@ -112,7 +112,7 @@ describe('the parsing of createHandler', () => {
       },
     });
     await fc.assert(
-      fc.asyncProperty(request, async ([url, init]) => {
+      fc.property(request, async ([url, init]) => {
         const response = await handler(new Request(url, init));
         statuses.add(response.status);
         expect(response.status).to.be.below(500);
@@ -132,7 +132,7 @@ describe('the parsing of createHandler', () => {
 describe('toPublicJson', () => {
   const invalid = (expected: string) => new Error(expected);
 
-  it("writes plain data in the inspector's form, from which it can be read again", () => {
+  it("writes plain data in the inspector's form, from which it can be read again", async () => {
     const read = jsonReader({ tags: TAGS, invalid });
     const values = [
       fc.string(),
@@ -142,7 +142,7 @@ describe('toPublicJson', () => {
       fc.constant(null),
       fc.uint8Array().map(Buffer.from),
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.anything({ key, values, withMap: true, withSet: true, maxDepth: 3 }), (value) => {
         const json = JSON.parse(JSON.stringify(toPublicJson(value, invalid)));
         expect(json).to.deep.equal(toJson(value));

@@ -97,7 +97,7 @@ export class Link<Out, In> {
 
   /** Sends a control message. It stays in order with the frames, and is never dropped. */
   post(message: Out, transfer: readonly MessagePort[] = []): void {
-    this.#port.postMessage(message, transfer);
+    this.#port.postMessage(message, [...transfer]);
   }
 
   /** Lets the process exit even though the link is open. */

@@ -80,7 +80,7 @@ export class OwnerTracker {
     }
   }
 
-  /** Records an uncaught exception, and returns false for a repeat. Node.js 24.16 reports each one twice on a worker thread. */
+  /** Records an uncaught exception, and returns false for a repeat. Node.js can report one twice on a worker thread. */
   isNewException(error: unknown): boolean {
     if (this.#reported !== undefined && Object.is(this.#reported.error, error)) return false;
     this.#reported = { error };

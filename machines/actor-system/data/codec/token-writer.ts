@@ -29,11 +29,6 @@ const LOOPED_LENGTH_MAX = 31;
 const UNMEASURED_LENGTH_MAX = 0xffff;
 const BUFFER_BYTES = { initial: 8192, keptMax: 32 * 1024 * 1024 };
 
-/** Node.js 20 has this method, but the ES2023 typings do not. */
-interface CheckableString {
-  isWellFormed(): boolean;
-}
-
 /** The buffer for the next writer. A writer takes it, because a getter or a codec may pack another value. */
 let spare: Span | undefined;
 
@@ -249,8 +244,7 @@ function writeUtf8(out: Span, text: string, bytesMax: number): boolean {
   const size = bytes.write(text, assumed, bytesMax);
   if (size !== text.length) {
     // UTF-8 cannot represent lone surrogates, and the readers of earlier releases strip a byte order mark.
-    if (text.charCodeAt(0) === BYTE_ORDER_MARK || !(text as unknown as CheckableString).isWellFormed())
-      return false;
+    if (text.charCodeAt(0) === BYTE_ORDER_MARK || !text.isWellFormed()) return false;
     const start = end + stringHeaderBytes(size);
     if (start !== assumed) bytes.copyWithin(start, assumed, assumed + size);
   }

@@ -50,7 +50,7 @@ function pair(
     (old, { path }) => isDeepStrictEqual(old.path, path),
     (old, { id }) => old.declaration.id === id,
   );
-  for (let before = -1; before !== pairs.all.size; ) {
+  for (let before = -1; before !== pairs.all.size;) {
     before = pairs.all.size;
     pairs.matchUnique(
       (old, state) => hasSameParent(old, state) && hasSameKey(old, state),

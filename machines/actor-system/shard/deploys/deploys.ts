@@ -154,7 +154,7 @@ export class Deploys {
   /** Runs at every start, because a fingerprint does not reveal a corrected migration or codec. */
   *#retryStranded(machine: string): Work {
     const { stranded } = this.#options;
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const ids = yield* this.#background.ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
       if (ids.length === 0) return;
       yield* this.#load(machine, ids, (key, isStranded) => {
@@ -166,7 +166,7 @@ export class Deploys {
 
   *#reload(machine: string): Work {
     const { machines } = this.#options;
-    for (let reload = machines.reloadOf(machine); reload !== undefined; ) {
+    for (let reload = machines.reloadOf(machine); reload !== undefined;) {
       const ids = yield* this.#background.ids(TABLES.actor, machine, reload.afterId, RELOADS_PER_PAGE);
       if (ids.length > 0) yield* this.#load(machine, ids);
       reload = ids.length < RELOADS_PER_PAGE ? undefined : { afterId: ids.at(-1)! };

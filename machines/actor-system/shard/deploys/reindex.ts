@@ -93,7 +93,7 @@ export class Reindex {
     checked: (key: ActorKey, fits: boolean) => void,
   ): Work {
     const { background, directory } = this.#options;
-    for (let next = 0; next < ids.length; ) {
+    for (let next = 0; next < ids.length;) {
       const first = next;
       const jobs: Job[] = [];
       for (let bytes = 0; next < ids.length && bytes < BATCH_BYTES_MAX; next++) {
@@ -182,7 +182,7 @@ export class Reindex {
     yield* background.untilDurable();
     records.settle();
     for (const machine of yield* background.read(() => records.machines(), 1))
-      for (let after: string | undefined; rows.unfilledEpoch === epoch; ) {
+      for (let after: string | undefined; rows.unfilledEpoch === epoch;) {
         const ids: string[] = yield* background.ids(TABLES.actor, machine, after, ACTORS_PER_PAGE);
         yield* this.#index(machine, ids, true);
         if (ids.length < ACTORS_PER_PAGE) break;
@@ -194,7 +194,7 @@ export class Reindex {
   /** Runs at every start, because a signature does not reveal a corrected migration, codec or imported function. */
   *#retryUnindexed(machine: string): Work {
     const { background, reads } = this.#options;
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const start: string = from;
       const read = () =>
         holdersOf(reads.journal, machine, unindexedTermOf(machine), start, ACTORS_PER_PAGE + 1);
@@ -210,7 +210,7 @@ export class Reindex {
   /** Returns when the terms of the actors are durable, so that a query finds them in the journal. */
   *#index(machine: string, ids: readonly string[], isForRows = false): Work {
     const { background } = this.#options;
-    for (let next = 0; next < ids.length; ) {
+    for (let next = 0; next < ids.length;) {
       const first = next;
       for (let bytes = 0; next < ids.length && bytes < BATCH_BYTES_MAX; next++) {
         while (!background.canFind(machine, ids, next)) yield;

@@ -121,7 +121,7 @@ export class Erasures {
     const isErased: ActorPredicate = (key) => names.has(uniqueName(key));
     // The last responses of the actors, and the events that they have sent to themselves, must have arrived first.
     yield* background.untilDurable();
-    for (const hasArrived = markSent(); !hasArrived(); ) yield;
+    for (const hasArrived = markSent(); !hasArrived();) yield;
     do {
       yield* background.untilDurable();
       this.#removed = yield* background.read(() => this.#leftovers(actors), REMOVALS_PER_COMMIT);

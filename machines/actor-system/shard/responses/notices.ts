@@ -157,7 +157,7 @@ export class Notices {
   #pageFrom(from: number): NoticePage<Notice> {
     const first = Math.max(from, this.#first);
     const notices: Notice[] = [];
-    for (let bytes = 0; first + notices.length <= this.#last && bytes < PAGE.bytesMax; ) {
+    for (let bytes = 0; first + notices.length <= this.#last && bytes < PAGE.bytesMax;) {
       if (notices.length === PAGE.countMax) break;
       const notice = this.#notices.at(first + notices.length - this.#first)!;
       notices.push(notice);

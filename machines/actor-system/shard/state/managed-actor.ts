@@ -261,7 +261,7 @@ export class ManagedActor {
       writes.push(putOrRemove([TABLES.watcher, ...key, index], watchers[index], WATCHER));
     if (failedOperation !== stored.failedOperation)
       writes.push(putOrRemove([TABLES.failedOperation, ...key], failedOperation, OPERATION));
-    for (let index = Math.max(heldResponses?.length ?? 0, stored.heldResponses?.length ?? 0); index-- > 0; )
+    for (let index = Math.max(heldResponses?.length ?? 0, stored.heldResponses?.length ?? 0); index-- > 0;)
       if (heldResponses?.[index] !== stored.heldResponses?.[index])
         writes.push(putOrRemove([TABLES.heldResponse, ...key, index], heldResponses?.[index], OPERATION));
     this.#currentWatchers = watchers.length;

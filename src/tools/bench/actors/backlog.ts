@@ -120,7 +120,7 @@ export async function workOffBacklog(plan: Plan & Reporting): Promise<Figures> {
     memoryMb = Math.max(memoryMb, process.memoryUsage.rss() / 1024 ** 2 - (mappedMegabytes() ?? 0));
   };
   const caller = setInterval(call, INTERVAL_MS.call);
-  for (let done = 0; done < actors; ) {
+  for (let done = 0; done < actors;) {
     await sleep(INTERVAL_MS.count);
     done = (await system.count({ status: 'done' }, PATIENT)).total;
     progress(`working off ${work}`, done / actors);

@@ -79,7 +79,7 @@ async function findLeader(
   processes: readonly EtcdProcess[],
   signal: AbortSignal,
 ): Promise<EtcdClient> {
-  for (const endMs = performance.now() + START_MS_MAX; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + START_MS_MAX; performance.now() < endMs;) {
     const ended = processes.find(({ hasEnded }) => hasEnded);
     if (ended !== undefined) throw new Error(`etcd exited during startup:\n${ended.log}`);
     const isLeader = await Promise.all(clients.map((client) => client.leads().catch(() => false)));

@@ -259,7 +259,7 @@ export class DocumentReader extends TextScanner {
     const start = this.at;
     const bracket = /[<>\n]/g;
     bracket.lastIndex = start;
-    for (let open = 0; ; ) {
+    for (let open = 0; ;) {
       const found = bracket.exec(this.text)?.[0];
       if (found === undefined || found === '\n') throw this.errorAt(start, 'missing closing >');
       open += found === '<' ? 1 : -1;

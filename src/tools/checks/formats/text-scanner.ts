@@ -49,7 +49,7 @@ export class TextScanner {
     const text = this.text;
     const start = this.at;
     const parts: string[] = [];
-    for (let from = start + 1; ; ) {
+    for (let from = start + 1; ;) {
       const quote = text.indexOf('"', from);
       if (quote === -1) throw this.errorAt(start, 'unterminated string');
       const backslash = this.#backslashFrom(from);

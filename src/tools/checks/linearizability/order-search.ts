@@ -214,7 +214,7 @@ class OrderSearch extends BacktrackingSearch<Point> {
 
   protected override settle(): void {
     const { kinds, completedCount } = this.#calls;
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = false;
       if (this.#merges && this.#observers[this.#state] === 0) this.#state = UNOBSERVED;
       for (const call of this.#open()) {

@@ -204,7 +204,7 @@ const TRIES_MAX = 200;
 
 function backwards(reachedBy: ReadonlyMap<number, Dependency>, end: number, start: number): Dependency[] {
   const path: Dependency[] = [];
-  for (let at = end; at !== start; ) {
+  for (let at = end; at !== start;) {
     const dependency = reachedBy.get(at)!;
     path.push(dependency);
     at = dependency.from;

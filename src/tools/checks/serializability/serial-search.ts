@@ -162,7 +162,7 @@ class SerialSearch extends BacktrackingSearch<Point> {
 
   /** Places transactions that write no registers immediately, because doing so rules out no order. */
   protected override settle(): void {
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = false;
       for (const transaction of this.#open()) {
         if (this.#writes[transaction]!.length > 0 || this.#waitsFor[transaction] !== 0) continue;

@@ -67,7 +67,7 @@ export function* allVersionOrders(
     let digits = order;
     for (const ofKey of versions) {
       const left = [...ofKey];
-      for (let previous: Version | undefined; left.length > 0; ) {
+      for (let previous: Version | undefined; left.length > 0;) {
         const { length } = left;
         const [next] = left.splice(digits % length, 1) as [Version];
         digits = Math.floor(digits / length);

@@ -182,7 +182,7 @@ function shortCycle(start: number, puts: number, visibility: Visibility): number
 
 function backwards(reachedBy: ReadonlyMap<number, number>, end: number, start: number): number[] {
   const path = [end];
-  for (let at = end; at !== start; ) {
+  for (let at = end; at !== start;) {
     at = reachedBy.get(at)!;
     path.push(at);
   }

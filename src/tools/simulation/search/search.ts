@@ -126,7 +126,7 @@ export async function runSearch(options: RunSearchOptions): Promise<void> {
   const { untilMs, signal, onExamined } = options;
   const deadlineMs = performance.now() + (untilMs ?? Number.POSITIVE_INFINITY);
   const inFlight: Promise<Examined>[] = [];
-  for (let started = 0; ; ) {
+  for (let started = 0; ;) {
     while (inFlight.length < window && started < runsMax && performance.now() < deadlineMs) {
       const run = examine(search.next());
       // The run is awaited below, unless an earlier run stops the search.

@@ -124,7 +124,7 @@ export class ObservedActors {
     const blocked = new Map(
       [...this.#actors].filter(([actor, { blockers }]) => blockers.length > 0 && !busy.has(actor)),
     );
-    for (let size = -1; size !== blocked.size; ) {
+    for (let size = -1; size !== blocked.size;) {
       size = blocked.size;
       for (const [actor, { blockers }] of blocked)
         if (blockers.some((blocker) => !blocked.has(blocker))) blocked.delete(actor);

@@ -39,7 +39,7 @@ export async function shrink(
         if (await accepts(best.decisions.with(index, variant))) break;
   };
   await removeSome();
-  for (let count = Number.POSITIVE_INFINITY; best.decisions.length < count; ) {
+  for (let count = Number.POSITIVE_INFINITY; best.decisions.length < count;) {
     count = best.decisions.length;
     // One long delay can replace several short ones.
     await replaceEach((decision) => slowest(decision, best.record));

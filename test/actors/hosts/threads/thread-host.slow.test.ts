@@ -295,7 +295,7 @@ describe('ThreadHost', () => {
       await using bench = new Workbench(folder(), { flushesItself, journalBytesMax: 2 * 1024 * 1024 });
       await bench.host.start(NODES);
       const ended = bench.end('a');
-      for (let full = false; !full; ) {
+      for (let full = false; !full;) {
         const answer = bench.ask('a', { type: 'add', bytes: 100_000 } as never);
         full = (await Promise.race([answer, ended.then(() => 'full')])) === 'full';
       }

@@ -16,9 +16,9 @@ function stream(frames: readonly Uint8Array[]): Buffer {
 }
 
 describe('FrameReader', () => {
-  it('reassembles frames from chunks of any size, and skips empty frames', () => {
+  it('reassembles frames from chunks of any size, and skips empty frames', async () => {
     const frames = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(frames, fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 }), (sent, pieces) => {
         const received: Uint8Array[] = [];
         const reader = new FrameReader(FRAME_BYTES_MAX, (frame) => received.push(frame));

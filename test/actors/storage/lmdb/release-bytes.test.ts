@@ -1,4 +1,3 @@
-import { MessagePort } from 'node:worker_threads';
 import { expect } from 'chai';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
@@ -7,11 +6,11 @@ import { throughLog } from '../wal/log-entries.ts';
 describe('releasing the buffers of a journal', () => {
   const folder = useTemporaryFolder();
   const { poolSize } = Buffer;
-  const { postMessage } = MessagePort.prototype;
+  const { transfer } = ArrayBuffer.prototype;
 
   afterEach(() => {
     Buffer.poolSize = poolSize;
-    MessagePort.prototype.postMessage = postMessage;
+    ArrayBuffer.prototype.transfer = transfer;
   });
 
   it("never transfers Node's shared pool, whatever its size", async () => {
@@ -19,16 +18,15 @@ describe('releasing the buffers of a journal', () => {
     // Use up the current pool, so that Node.js allocates one of the new size.
     while (Buffer.allocUnsafe(1024).buffer.byteLength < Buffer.poolSize);
     const transferred: ArrayBuffer[] = [];
-    MessagePort.prototype.postMessage = function (value, buffers) {
-      transferred.push(...(buffers as ArrayBuffer[]));
-      postMessage.call(this, value, buffers);
+    ArrayBuffer.prototype.transfer = function (length) {
+      transferred.push(this);
+      return transfer.call(this, length);
     };
     const settings = { journalBytesMax: 2 ** 30, collectMs: 0 };
     const writer = await TransactionWriter.open(folder(), 'test', settings);
     throughLog(writer)([{ key: ['key'], value: new Uint8Array(20_000) }]);
     await new Promise((resolve, reject) => writer.attach({ durable: resolve, failed: reject }));
     await writer.close();
-    // Node.js 20 silently leaves the pool attached. Later versions throw.
     expect(transferred.map(({ byteLength }) => byteLength)).to.deep.equal([0, 0]);
   });
 });

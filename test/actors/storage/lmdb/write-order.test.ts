@@ -21,9 +21,9 @@ describe('writeOrderOf', () => {
     expect(keys).to.deep.equal(keys.toSorted());
   });
 
-  it('keeps every write, and preserves the order of writes to the same key', () => {
+  it('keeps every write, and preserves the order of writes to the same key', async () => {
     const key = fc.array(fc.constantFrom('', 'a', 'aaaaaaa', 'ÿ', 0, 1), { minLength: 1, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key, { maxLength: 400, size: 'max' }), (keys) => {
         const writes = keys.map((key, index) => ({
           key,

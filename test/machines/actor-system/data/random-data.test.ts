@@ -79,9 +79,9 @@ const { sample } = fc.letrec<{ sample: Sample }>((tie) => {
 });
 
 describe('DataCodec with random data', () => {
-  it('restores each part of a value exactly, or reports the loss with its path', () => {
+  it('restores each part of a value exactly, or reports the loss with its path', async () => {
     const codec = new DataCodec();
-    fc.assert(
+    await fc.assert(
       fc.property(sample, ({ value, expected, paths }) => {
         const reported: DataLoss['path'][] = [];
         const restored = codec.unpack(codec.pack(value, ({ path }) => reported.push(path)));

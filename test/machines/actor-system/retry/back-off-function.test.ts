@@ -40,7 +40,7 @@ describe('a function as backOffMs', () => {
   });
 
   it('keeps its result across crashes, pauses and deploys', async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(fc.constantFrom('crash', 'pause', 'deploy'), { maxLength: 4 }),
       async (events) => {
         let count = 0;

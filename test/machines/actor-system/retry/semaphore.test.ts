@@ -14,9 +14,9 @@ const tickets = fc.record({
 type Ticket = typeof tickets extends fc.Arbitrary<infer Value> ? Value : never;
 
 describe('Semaphore', () => {
-  it('grants by priority, turn and place among the waiters that can run, until none can', () => {
+  it('grants by priority, turn and place among the waiters that can run, until none can', async () => {
     const changes = fc.array(fc.array(fc.oneof(tickets, tickets, fc.nat())));
-    fc.assert(
+    await fc.assert(
       fc.property(changes, fc.constantFrom(1, 2), (batches, concurrencyMax) => {
         const limits = { concurrencyMax, total: TOTAL };
         const total = new Semaphore<Ticket>(() => limits);
@@ -74,7 +74,7 @@ describe('Semaphore', () => {
     );
   });
 
-  it('leaves no job waiting while a process that takes it has room, and keeps all limits', () => {
+  it('leaves no job waiting while a process that takes it has room, and keeps all limits', async () => {
     const jobs = fc.record({
       owner: fc.nat(2),
       sinceMs: fc.nat(20_000),
@@ -85,7 +85,7 @@ describe('Semaphore', () => {
       fc.record({ processMax: fc.nat(2), rank: fc.nat(1), jobs: fc.subarray(['a', 'b']) }),
       { minLength: 3, maxLength: 3 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(workers, fc.array(fc.oneof(jobs, jobs, fc.nat()), { size: 'medium' }), (given, changes) => {
         const borrowers = given.map((worker, index) => ({ ...worker, process: `${index}` }));
         const limits = { concurrencyMax: 99, total: { concurrencyMax: 99, borrowers } };

@@ -105,10 +105,10 @@ function localMs(timeMs: number, timeZone: string): number {
 const iso = (ms: number): string => new Date(ms).toISOString();
 
 describe('the occurrences of a cron expression', () => {
-  it('are those of cron-parser, except near a change of the clocks', () => {
+  it('are those of cron-parser, except near a change of the clocks', async () => {
     const seconds = fc.constantFrom('', '', '0 ', '*/20 ', '7,31 ');
     const start = fc.integer({ min: Date.UTC(2024, 0), max: Date.UTC(2025, 0) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         seconds,
         TIMES,
@@ -144,11 +144,11 @@ describe('the occurrences of a cron expression', () => {
   });
 
   for (const { timeZone, dayMs } of CHANGES)
-    it(`follow the rules for the change of ${iso(dayMs).slice(0, 10)} in ${timeZone}`, () => {
+    it(`follow the rules for the change of ${iso(dayMs).slice(0, 10)} in ${timeZone}`, async () => {
       const minutes = Array.from({ length: 36 * 60 }, (_, index) => dayMs - 6 * HOUR + index * MINUTE);
       const shown = minutes.map((ms) => localMs(ms, timeZone));
       expect(shown.at(-1)! - shown[0]!).not.to.equal(minutes.at(-1)! - minutes[0]!);
-      fc.assert(
+      await fc.assert(
         fc.property(
           TIMES,
           fc.constantFrom('*', '*', '0', '6', '4,5'),

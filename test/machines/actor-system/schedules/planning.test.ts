@@ -46,10 +46,10 @@ class Hourly {
 const hoursOf = (times: readonly number[]): number[] => times.map((ms) => (ms - START_MS) / HOUR);
 
 describe('the plan of a schedule', () => {
-  it('starts no occurrence twice and stays small, however the clock jumps', () => {
+  it('starts no occurrence twice and stays small, however the clock jumps', async () => {
     const error = fc.constantFrom(0, 30_000, 2 * HOUR, 5 * HOUR, DAY, YEAR, 30 * YEAR);
     const periods = fc.array(fc.tuple(fc.integer({ min: 1, max: 30 }), error, fc.constantFrom(1, -1)));
-    fc.assert(
+    await fc.assert(
       fc.property(periods, (all) => {
         const schedule = new Hourly();
         for (const [hours, errorMs, sign] of all) schedule.run(hours, sign * errorMs);
@@ -60,14 +60,14 @@ describe('the plan of a schedule', () => {
     );
   });
 
-  it('continues with every occurrence after the clock was far ahead, also several times', () => {
+  it('continues with every occurrence after the clock was far ahead, also several times', async () => {
     const periods = fc.array(
       fc.tuple(fc.integer({ min: 1, max: 48 }), fc.constantFrom(60 * DAY, YEAR, 30 * YEAR)),
       {
         maxLength: 4,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(200), periods, (hours, all) => {
         const schedule = new Hourly();
         schedule.run(hours);

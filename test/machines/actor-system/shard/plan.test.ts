@@ -6,7 +6,7 @@ const EXECUTORS = Array.from({ length: 10 }, (_, number) => ({ number }));
 type Owner = (typeof EXECUTORS)[number] | 'free' | 'releasing';
 
 describe('planMoves', () => {
-  it('evens out any assignment, and moves only the partitions that must move', () => {
+  it('evens out any assignment, and moves only the partitions that must move', async () => {
     const owners = fc.array(fc.constantFrom<Owner>('free', 'releasing', ...EXECUTORS), {
       minLength: 1,
       size: 'medium',
@@ -40,7 +40,7 @@ describe('planMoves', () => {
         expect(released.length).to.equal(owned - keepable.reduce((sum, count) => sum + count));
       },
     );
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it('releases everything if no executor may run partitions', () => {

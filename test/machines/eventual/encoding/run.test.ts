@@ -25,8 +25,8 @@ const version = fc.record({
 });
 
 describe('varints', () => {
-  it('round-trip, and have the size that varintBytes predicts', () => {
-    fc.assert(
+  it('round-trip, and have the size that varintBytes predicts', async () => {
+    await fc.assert(
       fc.property(fc.array(number), (numbers) => {
         const target = Buffer.alloc(8 * numbers.length);
         let end = 0;
@@ -55,8 +55,8 @@ describe('varints', () => {
 });
 
 describe('a run of versions', () => {
-  it('round-trips through RunWriter and RunReader', () => {
-    fc.assert(
+  it('round-trips through RunWriter and RunReader', async () => {
+    await fc.assert(
       fc.property(fc.array(version), (versions) => {
         const writer = new RunWriter();
         for (const { origin, counter, order, limit, key, value } of versions) {
@@ -91,8 +91,8 @@ describe('a run of versions', () => {
     expect(writer.take().byteLength).to.be.below(100 * (packed.byteLength + 1) + 20);
   });
 
-  it('is rejected by checkRun when its bytes are malformed', () => {
-    fc.assert(
+  it('is rejected by checkRun when its bytes are malformed', async () => {
+    await fc.assert(
       fc.property(fc.array(version, { minLength: 1 }), fc.nat(), (versions, at) => {
         const writer = new RunWriter();
         for (const { origin, counter, order, limit, key, value } of versions) {
@@ -136,9 +136,9 @@ describe('a run of versions', () => {
 });
 
 describe('an encoded context', () => {
-  it('round-trips when the target buffer is reused', () => {
+  it('round-trips when the target buffer is reused', async () => {
     const packed = new Span();
-    fc.assert(
+    await fc.assert(
       fc.property(clock, clock, (order, limit) => {
         packContext({ order, limit }, packed);
         const reader = new VarintReader(packed.bytes);

@@ -34,7 +34,7 @@ function transfer(from: TestServer, receiver: ReplicaDriver, pieceBytesMax = SET
     inputOf(source.receive({ ...request!.message })),
   );
   const pieces: SyncPiece[] = [];
-  for (let reply = sender.started; ; ) {
+  for (let reply = sender.started; ;) {
     const { message } = posted(reply, 'syncPiece')[0]!;
     pieces.push(message);
     const effects = receiver.receive({ ...message });
@@ -46,7 +46,7 @@ function transfer(from: TestServer, receiver: ReplicaDriver, pieceBytesMax = SET
 function keysIn(pieces: readonly SyncPiece[]): string[] {
   const keys: string[] = [];
   for (const { run } of pieces)
-    for (const version = new RunReader(run); version.next(); ) keys.push(version.key);
+    for (const version = new RunReader(run); version.next();) keys.push(version.key);
   return keys;
 }
 

@@ -90,7 +90,7 @@ function versionsOf({ state }: TestServer): string[] {
 function writtenBy(servers: readonly TestServer[]): (DottedVersion & { readonly key: string })[] {
   const versions = [];
   for (const run of servers.flatMap((one) => one.runs())) {
-    for (const reader = new RunReader(run); reader.next(); ) {
+    for (const reader = new RunReader(run); reader.next();) {
       const { origin, counter, isTombstone, context } = reader;
       versions.push({ origin, counter, isTombstone, context, key: reader.key });
     }
@@ -99,8 +99,8 @@ function writtenBy(servers: readonly TestServer[]): (DottedVersion & { readonly 
 }
 
 /** Calls `check` with all versions that the servers have written, for many generated histories. */
-function forAllHistories(check: (versions: ReturnType<typeof writtenBy>) => void): void {
-  fc.assert(
+async function forAllHistories(check: (versions: ReturnType<typeof writtenBy>) => void): Promise<void> {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 50, size: 'max' }), (steps) => check(writtenBy(play(steps)))),
     { numRuns: 200 },
   );
@@ -110,8 +110,8 @@ function forAllHistories(check: (versions: ReturnType<typeof writtenBy>) => void
 const LOST: Session = { order: [9, 1], past: [[9, 1, 1]] };
 
 describe('ServerState', () => {
-  it('converges on servers that receive the same writes, regardless of order and duplicates', () => {
-    fc.assert(
+  it('converges on servers that receive the same writes, regardless of order and duplicates', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), fc.array(fc.tuple(server, server)), (steps, more) => {
         const servers = play(steps);
         for (const [to, from] of more) servers[to]!.receiveFrom(servers[from]!);
@@ -128,8 +128,8 @@ describe('ServerState', () => {
     );
   });
 
-  it('behaves the same for ASCII keys, which are looked up by their bytes, as for keys that must be decoded', () => {
-    fc.assert(
+  it('behaves the same for ASCII keys, which are looked up by their bytes, as for keys that must be decoded', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
         const decoded = play(steps.map((one) => ('key' in one ? { ...one, key: `é${one.key}` } : one)));
         play(steps).forEach((plain, index) => {
@@ -187,8 +187,8 @@ describe('ServerState', () => {
     expect(middle.value('k')).to.equal('green');
   });
 
-  it('arbitrates in a total order in which every write wins over its causal predecessors', () => {
-    forAllHistories((versions) => {
+  it('arbitrates in a total order in which every write wins over its causal predecessors', async () => {
+    await forAllHistories((versions) => {
       const sorted = versions.toSorted(compareVersions);
       const isOrdered = sorted.every((later, at) =>
         sorted
@@ -253,9 +253,9 @@ describe('ServerState', () => {
       expect(here.value('k')).to.equal(undefined);
     });
 
-    it('keeps superseding transitive for each key', () => {
+    it('keeps superseding transitive for each key', async () => {
       let limited = 0;
-      forAllHistories((versions) => {
+      await forAllHistories((versions) => {
         limited += versions.filter(({ context }) => context.limit.length > 0).length;
         for (const a of versions) {
           const ofKey = versions.filter((other) => other.key === a.key);
@@ -323,8 +323,8 @@ describe('ServerState', () => {
   });
 
   describe('the causal order', () => {
-    it('is transitive: a clock that covers a write also covers the predecessors of that write', () => {
-      fc.assert(
+    it('is transitive: a clock that covers a write also covers the predecessors of that write', async () => {
+      await fc.assert(
         fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
           const stamps: {
             readonly origin: number;
@@ -373,14 +373,14 @@ describe('ServerState', () => {
   });
 
   describe('across a restart', () => {
-    it('restores all persisted changes from the journal and the store, and continues its counter', () => {
+    it('restores all persisted changes from the journal and the store, and continues its counter', async () => {
       const moment = fc.constantFrom('persist' as const, 'writeBehind' as const, 'restart' as const);
       const action = fc.oneof(
         fc.tuple(fc.constant('put' as const), key, fc.nat(99)),
         fc.tuple(moment),
         fc.tuple(fc.constant('receive' as const)),
       );
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(action, { maxLength: 25 }), (actions) => {
           const [here, other, reference] = [new TestServer(1), new TestServer(2), new TestServer(1)];
           let persistedCounter = 0;

@@ -14,8 +14,8 @@ import fc from '../../../fast-check.ts';
 import { clock } from '../values.ts';
 
 describe('vector clocks', () => {
-  it('are partially ordered by covers', () => {
-    fc.assert(
+  it('are partially ordered by covers', async () => {
+    await fc.assert(
       fc.property(clock, clock, clock, (a, b, c) => {
         expect(covers(a, a)).to.equal(true);
         if (covers(a, b) && covers(b, c)) expect(covers(a, c)).to.equal(true);
@@ -25,8 +25,8 @@ describe('vector clocks', () => {
     );
   });
 
-  it('cover another clock exactly if every counter is at least as high', () => {
-    fc.assert(
+  it('cover another clock exactly if every counter is at least as high', async () => {
+    await fc.assert(
       fc.property(clock, clock, (a, b) => {
         const byCounters = b.every((origin, at) => at % 2 === 1 || counterOf(a, origin) >= b[at + 1]!);
         expect(covers(a, b)).to.equal(byCounters);
@@ -34,8 +34,8 @@ describe('vector clocks', () => {
     );
   });
 
-  it('merge to their least upper bound in any order, and meet in their greatest lower bound', () => {
-    fc.assert(
+  it('merge to their least upper bound in any order, and meet in their greatest lower bound', async () => {
+    await fc.assert(
       fc.property(clock, clock, clock, (a, b, c) => {
         const merged = mergeClocks(a, b);
         expect(isClock(merged)).to.equal(true);

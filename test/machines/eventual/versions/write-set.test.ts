@@ -35,9 +35,9 @@ function bothOf(ranges: readonly Range[]): [WriteSet, Set<string>] {
 }
 
 describe('WriteSet', () => {
-  it('contains exactly the added writes, regardless of their order', () => {
+  it('contains exactly the added writes, regardless of their order', async () => {
     const writes = fc.array(fc.tuple(fc.constantFrom(0, 3), fc.integer({ min: 1, max: 12 })));
-    fc.assert(
+    await fc.assert(
       fc.property(writes, (list) => {
         const set = new WriteSet();
         for (const [origin, counter] of list) set.add(origin, counter);
@@ -54,8 +54,8 @@ describe('WriteSet', () => {
     );
   });
 
-  it('agrees with a plain Set after overlapping ranges are added in any order', () => {
-    fc.assert(
+  it('agrees with a plain Set after overlapping ranges are added in any order', async () => {
+    await fc.assert(
       fc.property(fc.array(range), fc.array(range, { maxLength: 3 }), (ranges, others) => {
         const [set, plain] = bothOf(ranges);
         const [other, otherPlain] = bothOf(others);
@@ -72,9 +72,9 @@ describe('WriteSet', () => {
     );
   });
 
-  it('fills the first available gaps of each origin until few enough ranges remain', () => {
+  it('fills the first available gaps of each origin until few enough ranges remain', async () => {
     const ranges = fc.array(range, { maxLength: 20, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(ranges, fc.array(range), fc.integer({ min: 1, max: 4 }), (added, lacking, rangesMax) => {
         const [set, plain] = bothOf(added);
         const [everything] = bothOf([
@@ -109,8 +109,8 @@ describe('WriteSet', () => {
     ]);
   });
 
-  it('implements union, intersection, difference and inclusion', () => {
-    fc.assert(
+  it('implements union, intersection, difference and inclusion', async () => {
+    await fc.assert(
       fc.property(held, held, (a, b) => {
         const inA = writesOf(a);
         const inB = writesOf(b);
@@ -139,8 +139,8 @@ describe('WriteSet', () => {
     expect(set.clock).to.deep.equal([1, 9]);
   });
 
-  it('has the same digest as another set exactly if the sets are equal', () => {
-    fc.assert(
+  it('has the same digest as another set exactly if the sets are equal', async () => {
+    await fc.assert(
       fc.property(held, held, (a, b) => {
         const areEqual = JSON.stringify(a.ranges) === JSON.stringify(b.ranges);
         expect(digestOf(a.ranges) === digestOf(b.ranges)).to.equal(areEqual);

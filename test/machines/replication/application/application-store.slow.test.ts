@@ -161,8 +161,8 @@ function attempt(
   }
 }
 
-function checkAgainstModel(cacheBytesMax?: number): void {
-  fc.assert(
+async function checkAgainstModel(cacheBytesMax?: number): Promise<void> {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const harness = new Harness(cacheBytesMax);
       const model = new Map<string, unknown>();
@@ -284,9 +284,9 @@ describe('ApplicationStore', () => {
     expect(store.get(`${longest}x`)).to.equal(undefined);
   });
 
-  it('writes the same bytes in a batch as when each record is encoded separately', () => {
+  it('writes the same bytes in a batch as when each record is encoded separately', async () => {
     const longText = fc.string({ unit: 'binary', minLength: 400, maxLength: 600 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(fc.tuple(key, fc.oneof(value, longText)), { selector: first }),
         (entries) => {

@@ -63,7 +63,7 @@ describe('deferred operations', () => {
           ['kv', [0, pick(['a', 'b']), pick(['x', 'y'])]],
         ]);
       const log = [[openChunk()]];
-      for (let first = 1; log.length < 30; ) {
+      for (let first = 1; log.length < 30;) {
         const operations = Array.from({ length: random.integer(1, 3) }, operation);
         const chunk = encodeChunk({ kind: 'operations', session: 1, first, acknowledged: 0, operations });
         first += operations.length;

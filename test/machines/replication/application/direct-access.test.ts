@@ -57,13 +57,13 @@ const operation = fc.oneof(
 );
 
 describe('DirectAccess', () => {
-  it('produces the same results, answers, digests and records as the application, including on retries', () => {
+  it('produces the same results, answers, digests and records as the application, including on retries', async () => {
     const slot = fc.tuple(
       fc.array(operation, { minLength: 1, maxLength: 150, size: 'max' }),
       fc.nat(70),
       fc.array(key),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(slot, { maxLength: 4 }), (slots) => {
         const [direct, expected] = [replicaOf(kv), replicaOf(ordinary)];
         let next = 1;

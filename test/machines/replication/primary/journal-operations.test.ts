@@ -63,7 +63,7 @@ describe('a journal stored as application state', () => {
     expect(all()).to.have.length(3);
   });
 
-  it('encodes keys reversibly and preserves their order', () => {
+  it('encodes keys reversibly and preserves their order', async () => {
     const part = fc.oneof(
       fc.string({ unit: 'grapheme', maxLength: 4 }),
       fc.constantFrom('\x00', '\x01', '\x01\x02', '\x00\x01', ''),
@@ -71,7 +71,7 @@ describe('a journal stored as application state', () => {
       fc.constant(Number.MAX_SAFE_INTEGER),
     );
     const key = fc.array(part, { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(key, key, (one, other) => {
         expect(journalKeyOf(recordKeyOf(one))).to.deep.equal(one);
         const [a, b] = [encodeKey(one), encodeKey(other)];

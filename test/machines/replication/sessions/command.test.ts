@@ -29,8 +29,8 @@ function operationsChunk(overrides: object): Chunk {
 }
 
 describe('chunk encoding', () => {
-  it('round-trips a chunk', () => {
-    fc.assert(
+  it('round-trips a chunk', async () => {
+    await fc.assert(
       fc.property(operations, (chunk) => {
         expect(decodeChunk(encodeChunk(chunk))).to.deep.equal(chunk);
       }),
@@ -89,7 +89,7 @@ describe('chunk encoding', () => {
       .with.property('code', 'SYNOD_BAD_CHUNK');
   });
 
-  it('throws only BadChunkError when decoding arbitrary bytes', () => {
+  it('throws only BadChunkError when decoding arbitrary bytes', async () => {
     const real = encodeChunk(
       operationsChunk({
         operations: [
@@ -105,7 +105,7 @@ describe('chunk encoding', () => {
         for (const [position, byte] of changes) bytes[position] = byte;
         return bytes;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(damaged, fc.uint8Array({ maxLength: 64 })), (bytes) => {
         try {
           decodeChunk(bytes);

@@ -125,7 +125,7 @@ describe('snapshotSender', () => {
   it('stops and releases its snapshot after idleMs without a request', () => {
     const { request, role, disposed } = sending();
     role.pass(IDLE_MS - 1);
-    for (let piece = pieceIn(request(null)); piece.next !== null; ) piece = pieceIn(request(piece.next));
+    for (let piece = pieceIn(request(null)); piece.next !== null;) piece = pieceIn(request(piece.next));
     role.pass(IDLE_MS - 1);
     expect(disposed()).to.equal(0);
     role.pass(1);

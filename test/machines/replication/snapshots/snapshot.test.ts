@@ -76,8 +76,8 @@ function damaged(piece: SnapshotChunk): SnapshotChunk {
 }
 
 describe('a snapshot', () => {
-  it("reproduces the source's data and sessions for any piece size", () => {
-    fc.assert(
+  it("reproduces the source's data and sessions for any piece size", async () => {
+    await fc.assert(
       fc.property(fc.nat(40), fc.integer({ min: 1, max: 3000 }), fc.boolean(), (names, bytesMax, used) => {
         const source = filled(names + 1);
         const target = used ? filled(3, 'old') : replica();

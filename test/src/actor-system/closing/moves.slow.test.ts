@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { codeOf } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
 import { seeds } from '../../../seeds.ts';
@@ -37,12 +36,12 @@ async function scaleAndReplace(fleet: Fleet): Promise<void> {
     const starts = fleet.startsOf(`${actor.id} work`);
     expect(starts).to.include(fleet.starts[output]);
     expect(new Set(starts.flatMap(({ key }) => key ?? [])).size).to.equal(1);
-    const emitted = (await collect(actor.events())).map(({ event }) => event);
+    const emitted = (await Array.fromAsync(actor.events())).map(({ event }) => event);
     const sent = (await fleet.system.get('inbox', 'inbox').getSnapshot(WAIT)).context.ticks;
     for (const ticks of [emitted, sent] as Tick[][])
       expect(ticks.filter(({ start }) => start === output).map(({ tick }) => tick)).to.deep.equal([0, 1, 2]);
   }
-  expect(await collect(fleet.system.deadLetters({}, WAIT))).to.deep.equal([]);
+  expect(await Array.fromAsync(fleet.system.deadLetters({}, WAIT))).to.deep.equal([]);
 }
 
 /** Returns a list that receives the time of each commit, claim and surrender. */
@@ -250,7 +249,7 @@ describe('running steps on simulated PostgreSQL', () => {
         for (const atMs of [await closed, fleet.starts[0]!.abortMs])
           expect(atMs).to.be.closeTo(nowMs, SOON_MS);
         expect(fleet.starts[1]!.startMs).to.be.within(nowMs - 20, nowMs + 500);
-        expect(await collect(fleet.system.deadLetters())).to.have.length(type === 'fail' ? 1 : 0);
+        expect(await Array.fromAsync(fleet.system.deadLetters())).to.have.length(type === 'fail' ? 1 : 0);
       }));
 
   it('keep their permit until a slow process has learned of their abort', () =>

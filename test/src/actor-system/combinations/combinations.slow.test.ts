@@ -27,7 +27,7 @@ import { useMachines } from './worlds.ts';
 /** How often each action must take effect, and each limit must be reached, on each storage. */
 const REACHED_MIN = 10;
 
-const oneOf = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
+const oneOf = (seed: number) => ({ seed, numRuns: 1, plugins: [fc.unbiased()] });
 
 describe('trees of functions under random failures, retries, pauses, cancellations, deploys and restores', () => {
   useMachines({ filler, job, forwarding, deaf, sink, transfer, errand, payout, ...jobMachines });
@@ -42,7 +42,7 @@ describe('trees of functions under random failures, retries, pauses, cancellatio
       const tally = new Tally(mode);
       const check = (seed: number) =>
         fc.assert(
-          fc.asyncProperty(scenarios, (scenario) => runScenario(scenario, mode, seed, tally)),
+          fc.property(scenarios, (scenario) => runScenario(scenario, mode, seed, tally)),
           oneOf(seed),
         );
       for (const seed of seeds(count, 10 * count)) await check(seed);
@@ -57,8 +57,8 @@ describe('trees of functions under random failures, retries, pauses, cancellatio
 
   for (const { mode, jobs, bounds, ...bug } of BUGS)
     it(`reveal the planted bug that ${bug.what}`, async () => {
-      const { violation } = await firstViolation({ suite: 'combinations', ...bug }, (seed) => {
-        const scenario = fc.sample(scenarios, oneOf(seed))[0]!;
+      const { violation } = await firstViolation({ suite: 'combinations', ...bug }, async (seed) => {
+        const scenario = (await fc.sample(scenarios, oneOf(seed)))[0]!;
         return runScenario(
           { ...scenario, jobs: { ...scenario.jobs, ...jobs }, bounds: { ...scenario.bounds, ...bounds } },
           mode,

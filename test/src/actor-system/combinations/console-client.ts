@@ -3,7 +3,6 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import type { ActorDescription } from '../../../../src/index.ts';
 import { queryOf } from '../../../../src/tools/inspector/api/query-text.ts';
 import { type ApiAction, apiErrorReply, apiRoutesOf } from '../../../../src/tools/inspector/api/routes.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import type { Deployment } from './deployment.ts';
 
 const summaryOf = ({ id, status, isPaused, value }: ActorDescription) => ({ id, status, isPaused, value });
@@ -71,7 +70,7 @@ export class ConsoleClient {
         wantsEndMarker: false,
       })
       .catch(apiErrorReply);
-    const texts = typeof reply.body === 'string' ? [reply.body] : await collect(reply.body);
+    const texts = typeof reply.body === 'string' ? [reply.body] : await Array.fromAsync(reply.body);
     const lines = texts.map((text) => JSON.parse(text));
     if (reply.status !== 200) throw new SynodError(lines[0].error.code, lines[0].error.message);
     return lines;

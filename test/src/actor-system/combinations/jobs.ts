@@ -1,7 +1,6 @@
 import { pause } from '../../../../actors/core/world.ts';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
 import { SimulatedTransaction } from '../../../../src/tools/simulation/protocols/actors/postgres/simulated-transaction.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
 import { type Deployment, WAIT } from './deployment.ts';
 import type { EntryInput } from './job-machines.ts';
@@ -78,7 +77,7 @@ export class Jobs {
       'a limit of 0 takes no job',
       node,
     );
-    for (const { id } of await collect(this.#system.list({ machine: 'loan', status: 'error' }, WAIT)))
+    for (const { id } of await Array.fromAsync(this.#system.list({ machine: 'loan', status: 'error' }, WAIT)))
       ledger.check(false, 'no fault fails a lent job', id);
     for (const id of Number.isFinite(deployment.doneMs) ? [] : LOAN_IDS) {
       const output = await this.#system.get('loan', id).output(WAIT).catch(String);
@@ -145,7 +144,7 @@ export class Jobs {
     const ledger = this.#ledger;
     const { isIncomplete = false } = await this.#system.queue('line').describe(WAIT);
     const { total } = await this.#system.count({ machine: 'mail' }, WAIT);
-    const listed = await collect(this.#system.list({ machine: 'mail' }, WAIT));
+    const listed = await Array.fromAsync(this.#system.list({ machine: 'mail' }, WAIT));
     const ids = listed.map(({ id }) => id).sort();
     const isComplete = total === MAIL_IDS.length && `${ids}` === `${MAIL_IDS.toSorted()}`;
     ledger.check(isComplete, 'an accepted job can be found', `${total} counted, ${ids.length} listed`);

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { pause } from '../../../../actors/core/world.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import fc from '../../../fast-check.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import type { Any } from '../functions/harness.ts';
@@ -107,7 +106,7 @@ class Twins {
   async #observe(actor: Any): Promise<unknown> {
     const effects = this.#deployment.ledger.twinEffects.filter(({ id }) => id === actor.id);
     const description = await actor.describe(WAIT).catch((error: Error) => error);
-    const history = await collect(actor.history(WAIT)).catch((error) => error);
+    const history = await Array.fromAsync(actor.history(WAIT)).catch((error) => error);
     const keys = new Set(effects.map(({ idempotencyKey }) => idempotencyKey)).size;
     const [step] = description.steps ?? [];
     this.#reached.add(step?.phase ?? step?.status);
@@ -131,7 +130,7 @@ describe('a job and its equivalent function', () => {
       const reached = new Set<string>();
       for (const seed of seeds(10, 100)) {
         const scenario = {
-          ...fc.sample(scenarios, { seed, numRuns: 1, unbiased: true })[0]!,
+          ...(await fc.sample(scenarios, { seed, numRuns: 1, plugins: [fc.unbiased()] }))[0]!,
           doneMs: undefined,
         };
         const deployment = new Deployment(scenario, mode, seed, new Tally(mode));

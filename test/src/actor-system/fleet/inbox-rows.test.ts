@@ -89,12 +89,12 @@ describe('a row of the inbox', () => {
     expect(packed(operationOf(packed({ ...SEND, path: 7, receiptPath: 7 })))).to.deep.equal(packed(SEND));
   });
 
-  it('becomes an operation that can be stored, whichever of its bytes are damaged', () => {
+  it('becomes an operation that can be stored, whichever of its bytes are damaged', async () => {
     const { operation: bytes } = packed(keyedOperation(SEND, 'key', 'acceptance')) as {
       operation: Uint8Array;
     };
     const damages = fc.array(fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(damages, (changes) => {
         const damaged = Uint8Array.from(bytes);
         for (const [index, byte] of changes) damaged[index] = byte;

@@ -83,7 +83,7 @@ const isIn = (scope: InboxScope, { key }: Row): boolean =>
   typeof scope === 'function' ? scope(key[0]) : `${scope}` === `${key}`;
 
 describe('the inbox of a shard', () => {
-  it('passes a mark only after all earlier rows of its scope, keeps the order of each actor, and leaves nothing', () => {
+  it('passes a mark only after all earlier rows of its scope, keeps the order of each actor, and leaves nothing', async () => {
     const machine = fc.constantFrom('a', 'b', 'c');
     const step = fc.record({
       action: fc.constantFrom(
@@ -100,7 +100,7 @@ describe('the inbox of a shard', () => {
       key: fc.tuple(machine, fc.constantFrom('1', '2')),
       number: fc.nat(9),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 60, maxLength: 120 }), (steps) => {
         const bench = new Bench();
         const open: Row[] = [];

@@ -30,12 +30,12 @@ const viewsWith = (ranks: fc.Arbitrary<number | null>): fc.Arbitrary<View> =>
     );
 const anyViews = viewsWith(fc.option(fc.nat(2)));
 
-const holds = (views: fc.Arbitrary<View>, check: (view: View) => void): void =>
+const holds = (views: fc.Arbitrary<View>, check: (view: View) => void): Promise<void> =>
   fc.assert(fc.property(views, check), { numRuns: 300 });
 
 describe('the plan for the shards on PostgreSQL', () => {
-  it('assigns every shard, and moves shards only to the latest release that stays', () => {
-    holds(anyViews, (view) => {
+  it('assigns every shard, and moves shards only to the latest release that stays', async () => {
+    await holds(anyViews, (view) => {
       const staying = view.members.filter(({ rank, isLeaving }) => rank !== null && !isLeaving);
       const latest = Math.max(...staying.map(({ rank }) => rank!));
       for (const [shard, id] of planOf(view).entries()) {
@@ -46,23 +46,23 @@ describe('the plan for the shards on PostgreSQL', () => {
     });
   });
 
-  it('shares the shards evenly among the members of one release', () => {
-    holds(viewsWith(fc.constant(1)), (view) => {
+  it('shares the shards evenly among the members of one release', async () => {
+    await holds(viewsWith(fc.constant(1)), (view) => {
       const plan = planOf(view);
       const counts = receiversOf(view).map(({ id }) => plan.filter((other) => other === id).length);
       expect(Math.max(...counts) - Math.min(...counts)).to.be.at.most(1);
     });
   });
 
-  it('moves nothing once it is carried out', () => {
-    holds(anyViews, (view) => {
+  it('moves nothing once it is carried out', async () => {
+    await holds(anyViews, (view) => {
       const plan = planOf(view);
       expect(planOf(viewOf(view.members, plan))).to.deep.equal(plan);
     });
   });
 
-  it('does not depend on the order of the members', () => {
-    holds(anyViews, (view) => {
+  it('does not depend on the order of the members', async () => {
+    await holds(anyViews, (view) => {
       expect(planOf({ ...view, members: view.members.toReversed() })).to.deep.equal(planOf(view));
     });
   });

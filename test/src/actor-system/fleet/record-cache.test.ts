@@ -34,7 +34,7 @@ function first<Item>(items: Iterable<Item>, count: number): Item[] {
 }
 
 describe('the record cache of a shard on PostgreSQL', () => {
-  it('has all that was requested, and agrees with a complete journal on whatever it has after a commit', () => {
+  it('has all that was requested, and agrees with a complete journal on whatever it has after a commit', async () => {
     const property = fc.property(writes, requests, writes, requests, (stored, loaded, committed, others) => {
       const journal = new MemoryJournal();
       for (const [key, value] of stored) journal.disk.write({ key, value });
@@ -66,6 +66,6 @@ describe('the record cache of a shard on PostgreSQL', () => {
         );
       }
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 });

@@ -10,13 +10,13 @@ const operation = (kind: string, id: string) =>
   ({ kind, machine: id === 'c' ? 'cart' : 'order', id }) as Operation;
 
 describe('TransactionOrder', () => {
-  it('lets no call overtake a committed row, however long the inbox stays unread', () => {
+  it('lets no call overtake a committed row, however long the inbox stays unread', async () => {
     const step = fc.record({
       id: fc.constantFrom('a', 'b', 'c'),
       afterMs: fc.nat(1.5 * TRANSACTION_MS_MAX),
       openMs: fc.option(fc.nat(TRANSACTION_MS_MAX), { freq: 2 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 30 }), (steps) => {
         const order = new TransactionOrder();
         let unread: { id: string; committedMs: number }[] = [];

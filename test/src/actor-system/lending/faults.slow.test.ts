@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { codeOf } from '../../../errors.ts';
 import { seeds } from '../../../seeds.ts';
 import { FAULTS, LEASE_MS, NODES, type Tick, WAIT } from '../closing/fleet.ts';
@@ -32,13 +31,13 @@ async function lendTwo(workers: Workers, atMs = 0, event?: Event) {
     const starts = fleet.startsOf(actor.id);
     expect(starts.at(-1)).to.equal(fleet.starts[output]);
     expect(new Set(starts.flatMap(({ key }) => key ?? [])).size).to.equal(1);
-    const ticks = (await collect(actor.events())).map((entry) => entry.event as Tick);
+    const ticks = (await Array.fromAsync(actor.events())).map((entry) => entry.event as Tick);
     expect(ticks.filter(({ start }) => start === output)).to.have.length(1);
     expect((await actor.describe(WAIT)).steps![0]!.interruptions ?? 0).to.be.at.least(starts.length - 1);
   }
   expect(workers.nodes).to.match(/^2*$/);
   await workers.expectNoPermits();
-  expect(await collect(fleet.system.deadLetters({}, WAIT))).to.deep.equal([]);
+  expect(await Array.fromAsync(fleet.system.deadLetters({}, WAIT))).to.deep.equal([]);
   const order = fleet.starts.map(({ name }) => actors.findIndex(({ id }) => id === name)).join('');
   return { outputs, order, times, starts: fleet.starts };
 }

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { codeOf } from '../../../errors.ts';
 import { seeds } from '../../../seeds.ts';
 import { LEASE_MS, NODES, WAIT } from '../closing/fleet.ts';
@@ -24,7 +23,7 @@ describe('workers on simulated PostgreSQL', () => {
         items.map(({ process }) => fleet.world.nodeOf(process)).join('');
       const steps = await Promise.all(actors.map(async (actor) => (await actor.describe()).steps![0]!));
       const busy = (await workers.queue.describe()).workers!.filter(({ running }) => running === 1);
-      for (const items of [steps, busy, await collect(workers.queue.list())])
+      for (const items of [steps, busy, await Array.fromAsync(workers.queue.list())])
         expect(nodesOf(items)).to.equal(workers.nodes.slice(0, 2));
       expect(workers.warnings).to.deep.equal([]);
     }));

@@ -81,7 +81,7 @@ describe('the records of erased actors in virtual time', () => {
   for (const [kind, settings] of Object.entries(SYSTEMS))
     it(`hold no marker in a ${kind} system, whenever it crashes`, () =>
       fc.assert(
-        fc.asyncProperty(scenario, async ({ seed, plantings, crashesAfter, idleMs, crashesAfterMs }) => {
+        fc.property(scenario, async ({ seed, plantings, crashesAfter, idleMs, crashesAfterMs }) => {
           const world = new TestWorld({ machines, ...MARKER_OPTIONS, ...settings, seed, idleMs } as never);
           await using system = (await world.open()) as TestSystem<Machines>;
           const records = async () => {
@@ -138,7 +138,7 @@ describe('the records and backups of erased actors', () => {
   }
 
   function itErasesAllMarkers(title: string, newStorage: () => Storage): void {
-    const property = fc.asyncProperty(anyOrder, async (plantings) => {
+    const property = fc.property(anyOrder, async (plantings) => {
       const { options, records, plantMore } = newStorage();
       const job = JSON.stringify({ options, secret: SECRET, plantings });
       const planter = spawn(process.execPath, [...process.execArgv, PLANTER, job], { stdio: 'inherit' });

@@ -40,24 +40,18 @@ describe('latestActors', () => {
     );
     const systems = fc.array(fc.array(burst, { maxLength: 2 }), { minLength: 1, maxLength: 3 });
     await fc.assert(
-      fc.asyncProperty(
-        systems,
-        fc.constantFrom(1e12 + 150, Number.MAX_SAFE_INTEGER),
-        async (bursts, before) => {
-          const shards = bursts.map(shardOf);
-          const expected = shards
-            .flatMap(({ actors }) => actors)
-            .filter(({ enteredAt }) => enteredAt < before);
-          const found = await all(
-            latestActors(
-              shards.map(({ read }) => read),
-              before,
-              100,
-            ),
-          );
-          expect(found).to.deep.equal(expected.sort(latestFirst));
-        },
-      ),
+      fc.property(systems, fc.constantFrom(1e12 + 150, Number.MAX_SAFE_INTEGER), async (bursts, before) => {
+        const shards = bursts.map(shardOf);
+        const expected = shards.flatMap(({ actors }) => actors).filter(({ enteredAt }) => enteredAt < before);
+        const found = await all(
+          latestActors(
+            shards.map(({ read }) => read),
+            before,
+            100,
+          ),
+        );
+        expect(found).to.deep.equal(expected.sort(latestFirst));
+      }),
       { numRuns: 60 },
     );
   });

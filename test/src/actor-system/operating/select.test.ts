@@ -2,7 +2,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { placeActor } from '../../../../machines/actor-system/messages/placement.ts';
 import { ActorReader } from '../../../../src/actor-system/operating/actor-reader.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 
 describe('the selection for a bulk action', () => {
   it('asks all shards concurrently, and then only those with a match', async () => {
@@ -18,7 +17,9 @@ describe('the selection for a bulk action', () => {
       },
     }));
     const reader = new ActorReader({ shards, machines: {}, warn() {} } as never);
-    expect((await collect(reader.select({ status: 'error' }))).map(({ id }) => id)).to.deep.equal(['a']);
+    expect((await Array.fromAsync(reader.select({ status: 'error' }))).map(({ id }) => id)).to.deep.equal([
+      'a',
+    ]);
     expect(inFlightAtStarts).to.deep.equal([0, 1, 2, 3, 0]);
   });
 });

@@ -6,7 +6,6 @@ import { Loads } from '../../../../machines/actor-system/shard/activations/loads
 import { Executors } from '../../../../machines/actor-system/shard/executors/executors.ts';
 import { WakeUps } from '../../../../machines/actor-system/shard/timers/wake-ups.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import type { CodedError } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
@@ -160,7 +159,7 @@ for (const mode of ['durable', 'postgres'] as const)
         using _ = patch(WakeUps.prototype, { wake() {} });
         await system().start('starter', { id: 'starter', input: 5 * COUNT });
         await wait(2000);
-        const listed = await collect(system().list({ machine: 'tally' }));
+        const listed = await Array.fromAsync(system().list({ machine: 'tally' }));
         expect(listed).to.have.length(5 * COUNT + 1);
         expect(listed.filter(({ value }) => value !== undefined).length).to.be.below(5 * COUNT);
         const startMs = world.host.clock.now();

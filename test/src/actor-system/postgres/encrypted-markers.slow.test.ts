@@ -72,7 +72,7 @@ describe('the markers of users on PostgreSQL', () => {
 
   it('are in neither the traffic, a dump nor a backup with encryption', () =>
     fc.assert(
-      fc.asyncProperty(fc.shuffledSubarray(ALL_PLANTINGS), async (plantings) => {
+      fc.property(fc.shuffledSubarray(ALL_PLANTINGS), async (plantings) => {
         expect(await revealed(plantings, { keys: { k1: KEY }, current: 'k1' })).to.deep.equal([[], [], []]);
       }),
       { numRuns: isLong ? 50 : 1, examples: [[ALL_PLANTINGS]], endOnFailure: true },

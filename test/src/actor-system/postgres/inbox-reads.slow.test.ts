@@ -14,7 +14,6 @@ import {
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { inboxWriter } from '../../../../src/actor-system/backends/postgres/sql/transactions.ts';
 import { Tables } from '../../../../src/tools/simulation/protocols/actors/postgres/tables.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import fc from '../../../fast-check.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
@@ -65,7 +64,7 @@ describe('a read of the inbox on PostgreSQL', () => {
       lastId,
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(row, { maxLength: 40, size: 'max' }), request, async (rows, wanted) => {
+      fc.property(fc.array(row, { maxLength: 40, size: 'max' }), request, async (rows, wanted) => {
         const tables = new Tables(2);
         tables.insert(
           rows.map(
@@ -186,7 +185,7 @@ describe('a read of the inbox on PostgreSQL', () => {
       })) as unknown as ActorSystem;
       for (const queue of [web, restored].map((system) => system.queue('bookings'))) {
         await until(async () => (await queue.describe(PATIENT)).waiting === ids.length);
-        expect((await collect(queue.list({}, PATIENT))).map(({ id }) => id)).to.deep.equal(ids);
+        expect((await Array.fromAsync(queue.list({}, PATIENT))).map(({ id }) => id)).to.deep.equal(ids);
       }
       await server().query('ALTER DATABASE postgres RESET extra_float_digits');
     });

@@ -444,7 +444,7 @@ describe("operations in the application's transactions", () => {
     const text = fc.array(point, { minLength: 1 }).map((points) => String.fromCodePoint(...points));
     const keys = fc.array(fc.tuple(text, text), { minLength: 1 });
     await using client = await server().connect();
-    const property = fc.asyncProperty(keys, async (drawn) => {
+    const property = fc.property(keys, async (drawn) => {
       const { rows } = await client.query(
         `SELECT ${schema}.shard_of(machine, id) FROM unnest($1::text[], $2::text[]) key (machine, id)`,
         [0, 1].map((part) => drawn.map((key) => key[part])),

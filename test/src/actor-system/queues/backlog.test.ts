@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import { fromSteps, type Steps, startActor } from '../../../../machines/actor-system/index.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { createTestSystem, testRaces } from '../../../../src/tools/testing/index.ts';
 import { rejectionOf } from '../../../errors.ts';
 import type { Any } from '../functions/harness.ts';
@@ -49,7 +48,7 @@ describe('jobs that wait for room to start', () => {
     await system.crash();
     expect((await system.count({ status: 'active' })).total).to.equal(151);
     expect((await system.count({ idPrefix: 'm-14' })).total).to.equal(11);
-    expect(await collect(system.list({ status: 'done' }))).to.deep.equal([]);
+    expect(await Array.fromAsync(system.list({ status: 'done' }))).to.deep.equal([]);
     const listed: string[] = [];
     for await (const { id } of system.list({ machine: 'mail' }))
       if (listed.push(id) === 1) await system.advance(2000);

@@ -7,7 +7,6 @@ import {
   type Steps,
   withRetry,
 } from '../../../../machines/actor-system/index.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { createTestSystem } from '../../../../src/tools/testing/index.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 
@@ -108,7 +107,7 @@ describe('a declared queue', () => {
     await world.deploy({ work: { rate: { ...HOURLY, count: 2 } } });
     expect(await world.served()).to.equal('b');
     const jobs = [...'cde'].map((id) => ({ machine: 'job', id, step: 'run', key: 'x', priority: 2, since }));
-    expect(await collect(world.queue.list())).to.deep.equal(
+    expect(await Array.fromAsync(world.queue.list())).to.deep.equal(
       jobs.map((job) => ({ ...job, phase: 'waiting' })),
     );
     expect(await world.system.queues()).to.deep.equal([
@@ -123,7 +122,7 @@ describe('a declared queue', () => {
     ]);
     expect(world.loads).to.equal(1);
     await world.system.get('job', 'd').getSnapshot();
-    expect(await collect(world.queue.list({ phase: 'waiting' }))).to.deep.equal(jobs);
+    expect(await Array.fromAsync(world.queue.list({ phase: 'waiting' }))).to.deep.equal(jobs);
   });
 
   it('overrides only the named limits, across deploys and until a reset', async () => {
@@ -201,7 +200,9 @@ describe('a declared queue', () => {
     await jobs[3]!.pause();
     const phases = await Promise.all(jobs.map(async (job) => (await job.describe()).steps![0]!.phase));
     expect(phases).to.deep.equal(['backingOff', 'running', 'waiting', 'waiting']);
-    expect((await collect(world.queue.list({ phase: 'running' }))).map(({ id }) => id)).to.deep.equal(['b']);
+    expect((await Array.fromAsync(world.queue.list({ phase: 'running' }))).map(({ id }) => id)).to.deep.equal(
+      ['b'],
+    );
     const lines = await world.metrics();
     const values = { waiting: 1, running: 1, paused: 0, wait_seconds_count: 2, run_seconds_count: 1 };
     expect(lines).to.include.members(
@@ -328,7 +329,7 @@ describe('retention.machines', () => {
     const retention = { doneMs: HOUR_MS, failedMs: HOUR_MS, machines: own };
     await using system = await createTestSystem({ machines, retention, onActorFailed() {} });
     const leftAfter = async (ms: number) =>
-      (await system.advance(ms).then(() => collect(system.list()))).map(
+      (await system.advance(ms).then(() => Array.fromAsync(system.list()))).map(
         ({ machine, id }) => `${machine} ${id}`,
       );
     for (const machine of Object.keys(machines))

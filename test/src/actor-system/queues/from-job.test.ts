@@ -6,7 +6,6 @@ import { Activation } from '../../../../machines/actor-system/executor/activatio
 import { fromJob, fromSteps, type Job, type Steps } from '../../../../machines/actor-system/index.ts';
 import { Limiter } from '../../../../machines/actor-system/shard/limiter/limiter.ts';
 import { releaseOf } from '../../../../src/actor-system/backends/postgres/release.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { createTestSystem, testCrashes, testRaces } from '../../../../src/tools/testing/index.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
@@ -311,9 +310,9 @@ describe('a waiting job', () => {
     const seen: string[] = [];
     system.get('job', '1').subscribe(({ value }: Any) => seen.push(value));
     await system.start('job', { id: '1', input: 'acme' });
-    expect(await collect(system.list({ machine: 'job', attributes: { tenant: 'acme run' } }))).to.have.length(
-      1,
-    );
+    expect(
+      await Array.fromAsync(system.list({ machine: 'job', attributes: { tenant: 'acme run' } })),
+    ).to.have.length(1);
     expect(seen).to.deep.equal(['run']);
   });
 

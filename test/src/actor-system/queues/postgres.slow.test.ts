@@ -3,7 +3,6 @@ import { Registry } from 'prom-client';
 import { type ActorSystem, createActorSystem, restoreBackup } from 'synod';
 import { openInspector } from 'synod/inspector';
 import { queuesCommand } from '../../../../src/cli/commands/queues-command.ts';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
@@ -72,7 +71,7 @@ describe('queues with real threads', () => {
     await restoreBackup({ file, dataDir, threads: 2 });
     await using restored = (await createActorSystem<never>({ machines, dataDir })) as unknown as ActorSystem;
     await untilWaiting(restored, 'mail', 33);
-    expect((await collect(restored.queue('mail').list())).map(({ id }) => id)).to.deep.equal([
+    expect((await Array.fromAsync(restored.queue('mail').list())).map(({ id }) => id)).to.deep.equal([
       ...jobs.map(({ id }) => id),
       'COMMIT',
       ...inInbox.map(({ id }) => id),

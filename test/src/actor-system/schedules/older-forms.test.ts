@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { actorOf, cron, fromOutput, fromSteps, type Steps, withRetry } from 'synod/actor';
 import { createTestSystem } from 'synod/testing';
 import { createMachine, fromPromise } from 'xstate';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 
 describe('recurring work without system.schedule', () => {
   for (const [expression, warns, version = '2'] of [
@@ -58,7 +57,7 @@ describe('recurring work without system.schedule', () => {
       await system.start('failing', { id: 'f' });
       const actor = await system.start('chart', { id: 'c' });
       await system.advance(3_600_000);
-      const last = (await collect(actor.history())).at(-1)!;
+      const last = (await Array.fromAsync(actor.history())).at(-1)!;
       expect([last.value, last.error]).to.deep.equal(['waiting', undefined]);
       expect(last.handledError!.message).to.include('the bucket is full');
     });

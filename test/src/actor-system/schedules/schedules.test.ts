@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { fromJob, fromSteps, type Job, type Steps } from 'synod/actor';
 import { createTestSystem, testCrashes, testRaces } from 'synod/testing';
 import { z } from 'zod';
-import { collect } from '../../../../src/tools/simulation/protocols/actors/worlds/collect.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { TestSdk } from '../monitoring/sdk.ts';
 
@@ -50,7 +49,7 @@ describe('system.schedule', () => {
       await system.advance(HOUR_MS);
       expect([runs, reports]).to.deep.equal([[`${idAt(1)} a`, `${idAt(2)} a`], []]);
       const lastRun = { id: idAt(2), at: START_MS + 2 * HOUR_MS };
-      expect(await collect(system.schedules())).to.deep.equal([
+      expect(await Array.fromAsync(system.schedules())).to.deep.equal([
         { id: 's', ...HOURLY, timeZone: 'UTC', isPaused: false, nextAt: START_MS + 3 * HOUR_MS, lastRun },
       ]);
     });
@@ -59,7 +58,10 @@ describe('system.schedule', () => {
     await using system = await open();
     await system.schedule('s').set(HOURLY);
     for (const filter of [{}, { idPrefix: 's' }, { isStranded: true }, { enteredBefore: 2 * START_MS }])
-      expect([(await system.count(filter)).total, await collect(system.list(filter))]).to.deep.equal([0, []]);
+      expect([(await system.count(filter)).total, await Array.fromAsync(system.list(filter))]).to.deep.equal([
+        0,
+        [],
+      ]);
     expect({ ...(await system.pause({})), ...(await system.cancel({})) }).to.deep.equal({
       paused: 0,
       cancelled: 0,
@@ -146,11 +148,11 @@ describe('system.schedule', () => {
     await system.advance(2 * HOUR_MS);
     for (const method of ['describe', 'pause', 'resume', 'runNow'] as const)
       expect(await codeOf(schedule[method]())).to.equal('SYNOD_NO_SUCH_ACTOR');
-    expect([(await system.count()).byStatus.done, reports, await collect(system.schedules())]).to.deep.equal([
-      2,
-      [],
-      [],
-    ]);
+    expect([
+      (await system.count()).byStatus.done,
+      reports,
+      await Array.fromAsync(system.schedules()),
+    ]).to.deep.equal([2, [], []]);
   });
 
   for (const remedy of ['the machine returns', 'set names another'])
@@ -277,7 +279,7 @@ describe('system.schedule', () => {
       await system.schedule('s').set(HOURLY);
       await system.advance(2.5 * HOUR_MS);
       await system.schedule('s').pause();
-      expect((await collect(system.list())).map(({ id }) => id)).to.have.members([idAt(1), idAt(2)]);
+      expect((await Array.fromAsync(system.list())).map(({ id }) => id)).to.have.members([idAt(1), idAt(2)]);
     };
     await testCrashes({ machines }, run);
     await testRaces({ machines, runs: 10 }, run);

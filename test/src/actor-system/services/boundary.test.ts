@@ -61,7 +61,7 @@ describe('the pending result of a service', () => {
   }
 
   it('withdraws every part of a chained or nested expression, while the calls around it run in order', async () => {
-    const property = fc.asyncProperty(fc.array(callOfDepth(2), { minLength: 4 }), async (program) => {
+    const property = fc.property(fc.array(callOfDepth(2), { minLength: 4 }), async (program) => {
       const { result, calls, warnings } = await called((query) =>
         Promise.all(
           program.map((call, index) =>

@@ -43,7 +43,7 @@ for (const kind of ['durable', 'raft'])
         expect(format()).to.equal(17);
         for (const _ of ['before an eviction', 'after it']) {
           await expectMessages(system, 'large', count);
-          for (const end = count + MESSAGES_PER_LOAD; count < end; )
+          for (const end = count + MESSAGES_PER_LOAD; count < end;)
             await system.get('conversation', 'large').ask({ type: 'say', number: count++ }, PATIENT);
           await until(async () => {
             const status = await system.status();

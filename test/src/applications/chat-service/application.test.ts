@@ -267,7 +267,7 @@ describe('the chat service application', () => {
     expect(() => chatService.check?.(null as never)).not.to.throw();
   });
 
-  it('matches an in-memory model for random operations and restarts', () => {
+  it('matches an in-memory model for random operations and restarts', async () => {
     const name = fc.constantFrom('anna', 'bob', 'c c', '', long);
     const step = fc.oneof(
       fc.record({ do: fc.constant('create' as const), name }),
@@ -280,7 +280,7 @@ describe('the chat service application', () => {
       }),
       fc.record({ do: fc.constant('restart' as const) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const service = openService();
         const model = new Map<string, [string, string][]>();

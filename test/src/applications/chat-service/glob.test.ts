@@ -66,10 +66,10 @@ describe('globMatcher', () => {
     });
   }
 
-  it('agrees with the reference implementation on random patterns', () => {
+  it('agrees with the reference implementation on random patterns', async () => {
     const step = fc.constantFrom('a', 'b', '-', '*', '*', '?', '[ab]', '[!a]', '[!b-]', '[-b]');
     const name = fc.array(fc.constantFrom('a', 'b', '-', 'c'), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 7 }), name, (pattern, characters) => {
         expect(globMatcher(pattern.join(''))(characters.join(''))).to.equal(
           matchesSlowly(pattern, characters),

@@ -54,13 +54,13 @@ describe('the key-value store application', () => {
     expect(store.query(kvQuery.get('k'))).to.equal('d');
   });
 
-  it('scans by prefix in key order across pages', () => {
+  it('scans by prefix in key order across pages', async () => {
     const key = fc.string({
       unit: fc.constantFrom('a', 'b', '\uffff', '\u{1f600}'),
       minLength: 1,
       maxLength: 4,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(key),
         fc.constantFrom('', 'a', 'ab', '\uffff'),

@@ -41,9 +41,9 @@ describe('the options of a testbed', () => {
       expect(() => testbedOf({ on, tls }, '--')).to.throw('--on: expected a list of hosts');
     });
 
-  it('accept no host that a command could read as an option or as shell code', () => {
+  it('accept no host that a command could read as an option or as shell code', async () => {
     const characters = fc.constantFrom(...'a1-_.@:[]% \n;$`\'"\\/=*');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: characters, maxLength: 6 }), (host) => {
         let login: string;
         try {

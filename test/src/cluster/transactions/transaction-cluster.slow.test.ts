@@ -48,7 +48,7 @@ describe('TransactionCluster with real threads and disks', () => {
     // Each client increments a shared counter, and retries on conflict.
     await Promise.all(
       clients.map(async (client, number) => {
-        for (let added = 0; added < 10; ) {
+        for (let added = 0; added < 10;) {
           const transaction = client.begin();
           const sum = Number((await transaction.get('sum')) ?? 0);
           transaction.put('sum', String(sum + 1));

@@ -44,7 +44,7 @@ function inTurn(...calls: readonly (readonly [f: string, value?: unknown, result
 }
 
 describe('a custom model', () => {
-  it('agrees with the built-in register on random histories', () => {
+  it('agrees with the built-in register on random histories', async () => {
     const value = fc.integer({ min: 1, max: 2 });
     const event = fc.record({
       process: fc.nat(2),
@@ -54,7 +54,7 @@ describe('a custom model', () => {
       applied: fc.boolean(),
     });
     const verdicts = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 16, size: 'max' }), (events) => {
         const recorder = new HistoryRecorder();
         const open = new Map<number, { readonly f: string; readonly end: EndCall }>();

@@ -35,16 +35,16 @@ const { value: values } = fc.letrec<{ value: Edn }>((tie) => ({
 }));
 
 describe('EDN reader and writer', () => {
-  it('round-trips arbitrary values', () => {
-    fc.assert(
+  it('round-trips arbitrary values', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         expect(readEdn(writeEdn(value))).to.deep.equal(value);
       }),
     );
   });
 
-  it('writes every value on a single line', () => {
-    fc.assert(
+  it('writes every value on a single line', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         expect(writeEdn(value)).to.not.match(/[\n\r]/);
       }),
@@ -144,8 +144,8 @@ function readJson(text: string): Edn {
 }
 
 describe('JSON reader', () => {
-  it('parses the output of JSON.stringify with or without indentation', () => {
-    fc.assert(
+  it('parses the output of JSON.stringify with or without indentation', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ noUnicodeString: false }), fc.constantFrom(0, 2), (value, indent) => {
         expect(toPlain(readJson(JSON.stringify(value, null, indent)))).to.deep.equal(
           JSON.parse(JSON.stringify(value)),

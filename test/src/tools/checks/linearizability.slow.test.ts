@@ -175,9 +175,9 @@ describe('checkLinearizability', () => {
     ['list appends', plansFor('kv', fc.constantFrom<Value>(1, 2, [1], [1, 2], [2, 1], 'x'), true), 'kv'],
   ];
   for (const [what, plans, model] of cases) {
-    it(`agrees with a brute-force search and reports a non-linearizable subset for ${what}`, () => {
+    it(`agrees with a brute-force search and reports a non-linearizable subset for ${what}`, async () => {
       let violated = 0;
-      fc.assert(
+      await fc.assert(
         fc.property(plans, (given) => {
           const history = historyOf(given);
           const { verdict, violations } = checkLinearizability(history, model);
@@ -194,8 +194,8 @@ describe('checkLinearizability', () => {
       expect(violated).to.be.within(300, 2700);
     });
 
-    it(`accepts a continued history exactly if some initial value explains it, for ${what}`, () => {
-      fc.assert(
+    it(`accepts a continued history exactly if some initial value explains it, for ${what}`, async () => {
+      await fc.assert(
         fc.property(plans, (given) => {
           const history = historyOf(given);
           expect(checkContinuedHistory(history, model).verdict === 'ok').to.equal(

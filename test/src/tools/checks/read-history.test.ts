@@ -57,8 +57,8 @@ const histories: fc.Arbitrary<readonly HistoryEvent[]> = fc
   });
 
 describe('reading and writing histories', () => {
-  it('round-trips a history through EDN and JSON lines', () => {
-    fc.assert(
+  it('round-trips a history through EDN and JSON lines', async () => {
+    await fc.assert(
       fc.property(histories, (events) => {
         expect(readEdnLines('a.edn', writeEdnLines(events)).events).to.deep.equal(events);
         expect(readJsonLines('a.jsonl', writeJsonLines(events)).events).to.deep.equal(events);

@@ -110,9 +110,9 @@ describe('checkSerializability', () => {
   for (const kind of ['append', 'w'] as const) {
     for (const realTime of [false, true]) {
       const what = `${kind === 'append' ? 'lists' : 'registers'}${realTime ? ' with real-time order' : ''}`;
-      it(`agrees with a brute-force search for ${what}`, () => {
+      it(`agrees with a brute-force search for ${what}`, async () => {
         let violated = 0;
-        fc.assert(
+        await fc.assert(
           fc.property(plans, (given) => {
             const history = historyOf(given, kind);
             const { verdict, violations } = checkSerializability(history, { realTime });

@@ -171,9 +171,9 @@ function brokenSets(history: History): SessionGuarantee[][] {
 }
 
 describe('checkSessions', () => {
-  it('agrees with a brute-force search over all put orders and get views', () => {
+  it('agrees with a brute-force search over all put orders and get views', async () => {
     const found = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(plans, (given) => {
         const history = historyOf(given);
         const { verdict, violations } = checkSessions(history);
@@ -188,9 +188,9 @@ describe('checkSessions', () => {
     expect(found.size).to.be.greaterThan(4);
   });
 
-  it('reports no violation with siblings enabled that would not also exist with totally ordered puts', () => {
+  it('reports no violation with siblings enabled that would not also exist with totally ordered puts', async () => {
     let broken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(plans, (given) => {
         const history = historyOf(given);
         const { verdict, violations } = checkSessions(history, undefined, { siblings: true });
@@ -231,9 +231,9 @@ describe('checkSessions', () => {
     ];
 
     for (const siblings of [false, true])
-      it(`agrees with separate checks of each key's history, ${siblings ? 'with' : 'without'} siblings`, () => {
+      it(`agrees with separate checks of each key's history, ${siblings ? 'with' : 'without'} siblings`, async () => {
         const verdicts = new Set<string>();
-        fc.assert(
+        await fc.assert(
           fc.property(plans, plans, (first, second) => {
             const given = [...first, ...second];
             const history = historyOf(given);

@@ -1,7 +1,7 @@
 /*
  * Prints how many states the exploration visits before it finds each planted bug, in one of two small worlds.
  *
- *   npx tsx test/src/tools/model-checker/print-table.ts PROTOCOL
+ *   node test/src/tools/model-checker/print-table.ts PROTOCOL
  */
 import { type ExploreOptions, exploreSmallWorld } from '../../../../src/tools/model-checker/index.ts';
 import type { Instrument } from '../../../../src/tools/simulation/watch/instrumented-program.ts';

@@ -43,9 +43,9 @@ describe('keys and values in the shell', () => {
     expect(prefix.read(new LineReader(''), undefined)).to.equal('');
   });
 
-  it('parses any printed string key and value back to the original', () => {
+  it('parses any printed string key and value back to the original', async () => {
     const text = fc.string({ unit: 'binary' });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (name, stored) => {
         const shownKey = entryLine(name, 'x').slice(0, -' = x'.length);
         const shownValue = entryLine('x', stored).slice('x = '.length);

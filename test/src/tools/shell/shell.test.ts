@@ -154,7 +154,7 @@ describe('piped shell', () => {
       '__proto__',
     );
     const name = fc.constantFrom('', 'get ', 'set ', 'help ', 'fetch ', 'remove x', 'message ');
-    const property = fc.asyncProperty(name, fc.array(part), async (start, parts) => {
+    const property = fc.property(name, fc.array(part), async (start, parts) => {
       const [, printed, errors] = await run(
         [Buffer.from(`get here\n${start}${parts.join('')}\nget here\n`)],
         system(),

@@ -150,7 +150,7 @@ export class Exchange {
 
   #deliver(): void {
     const { clock, wake } = this.#options;
-    for (let bytes = 0; this.#undelivered.length > 0 && bytes < DELIVERY.bytesMax; ) {
+    for (let bytes = 0; this.#undelivered.length > 0 && bytes < DELIVERY.bytesMax;) {
       const { read, page } = this.#undelivered.shift()!;
       for (const row of page.rows) bytes += (row.kind === 'packed' ? row.operation : row.json)?.length ?? 0;
       read.deliver(page);

@@ -18,7 +18,7 @@ export async function* pagesOf<Row extends { readonly position: unknown }>(
       SELECT *, sum(size) OVER (ORDER BY position) - size AS size_before
       FROM (${select} ORDER BY position LIMIT ${PAGE.countMax}) candidates
     ) candidates WHERE size_before < ${PAGE.bytesMax} ORDER BY position`;
-  for (let after = start; ; ) {
+  for (let after = start; ;) {
     const rows = await connection.query<Row>(text, [after, ...values]);
     if (rows.length === 0) return;
     after = rows.at(-1)!.position;

@@ -350,7 +350,7 @@ function tableArguments(commits: readonly ShardCommit[]): unknown[] {
 
 function parcelsIn(received: Buffer): Uint8Array[] {
   const parcels: Uint8Array[] = [];
-  for (let offset = 0; offset < received.length; ) {
+  for (let offset = 0; offset < received.length;) {
     const start = offset + 4;
     offset = start + received.readInt32BE(offset);
     parcels.push(new Uint8Array(received.buffer, received.byteOffset + start, offset - start));

@@ -113,7 +113,7 @@ async function insert(transaction: Transaction, cipher: SchemaCipher, writes: Sh
       return { shard, key, value: cipher.encryptRecord(shard, key, write.value) };
     }),
   );
-  for (let end = 0; end < rows.length; ) {
+  for (let end = 0; end < rows.length;) {
     const start = end;
     for (let bytes = 0; end < rows.length && bytes < PAGE.bytesMax; end++)
       bytes += rows[end]!.key.length + rows[end]!.value.byteLength;

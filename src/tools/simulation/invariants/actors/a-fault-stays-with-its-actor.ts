@@ -1,4 +1,4 @@
-import { describeCall, type Evidence, groupBy } from '../../protocols/actors/recorder/evidence.ts';
+import { describeCall, type Evidence } from '../../protocols/actors/recorder/evidence.ts';
 import type { Call, CallError, Failure } from '../../protocols/actors/recorder/history.ts';
 import { isThrowing, parseThrown } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
@@ -32,7 +32,7 @@ function* failureReports({ history, failures, calls }: Evidence): Iterable<strin
   }
   const expected = failures.map(describe);
   for (const [system, reports] of history.reports) {
-    const received = groupBy(reports.failures, describe);
+    const received = Map.groupBy(reports.failures, describe);
     for (const [failure, { length }] of received) {
       if (length > 1) yield `system ${system} received ${failure} ${length} times`;
       if (!expected.includes(failure))
@@ -46,7 +46,7 @@ function* failureReports({ history, failures, calls }: Evidence): Iterable<strin
 
 function* throwingEvents(evidence: Evidence): Iterable<string> {
   const { history, failures, positions, actions } = evidence;
-  const byEntry = groupBy(failures, ({ error }) => parseThrown(error.message)?.entry ?? '');
+  const byEntry = Map.groupBy(failures, ({ error }) => parseThrown(error.message)?.entry ?? '');
   for (const call of history.calls) {
     if (call.event === undefined || !isThrowing(call.event)) continue;
     const description = describeCall(call);
@@ -74,7 +74,7 @@ function* throwingEvents(evidence: Evidence): Iterable<string> {
 
 function* supervision({ history, failures, calls }: Evidence): Iterable<string> {
   const { restartsMax } = history.limits;
-  const byIncarnation = groupBy(failures, ({ error }) => parseThrown(error.message)?.incarnation ?? '');
+  const byIncarnation = Map.groupBy(failures, ({ error }) => parseThrown(error.message)?.incarnation ?? '');
   for (const [incarnation, reported] of byIncarnation) {
     const restarts = reported.filter((failure) => failure.restarts).length;
     const finalFailures = reported.length - restarts;

@@ -1,7 +1,6 @@
 import {
   describeCall,
   type Evidence,
-  groupBy,
   type Position,
   positionOf,
   wasRejected,
@@ -145,7 +144,10 @@ function* orderOfNotes({ positions }: Evidence, calls: readonly Call[]): Iterabl
       ? []
       : [{ id, sent, received }];
   });
-  const routes = groupBy(delivered, ({ sent, received }) => `${sent.incarnation} ${received.incarnation}`);
+  const routes = Map.groupBy(
+    delivered,
+    ({ sent, received }) => `${sent.incarnation} ${received.incarnation}`,
+  );
   for (const notes of routes.values()) {
     notes.sort((a, b) => a.sent.length - b.sent.length);
     for (const [index, { id, received }] of notes.entries()) {

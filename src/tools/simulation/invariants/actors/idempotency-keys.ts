@@ -1,4 +1,3 @@
-import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import { originOf, resultOf } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
@@ -13,7 +12,7 @@ export const idempotencyKeys: ActorInvariant = {
       const keys = new Set(ofEntry.map(({ key }) => key));
       if (keys.size > 1) yield `the promise of ${entry} ran with the keys ${[...keys].join(' and ')}`;
     }
-    for (const [key, ofKey] of groupBy([...invocations.values()].flat(), ({ key }) => String(key))) {
+    for (const [key, ofKey] of Map.groupBy([...invocations.values()].flat(), ({ key }) => String(key))) {
       const entries = new Set(ofKey.map(({ entry }) => entry));
       if (entries.size > 1) yield `the promises of ${[...entries].join(' and ')} share the key ${key}`;
     }

@@ -1,7 +1,6 @@
 import type { RetentionSettings } from '../../../../../machines/actor-system/settings.ts';
 import { END } from '../../protocols/actors/operator/ticket-machine.ts';
 import type { TicketScript } from '../../protocols/actors/operator/ticket-script.ts';
-import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** What the invariants of the operator workload are checked against. */
@@ -51,7 +50,7 @@ const aRetriedEventTakesEffectOnce: ActorInvariant<Tickets> = {
   *violations(tickets) {
     for (const [{ id }, entry] of missingEntries(tickets)) yield `${entry} is missing from the log of ${id}`;
     for (const { id, expected } of tickets.scripts)
-      for (const [entry, { length }] of groupBy(tickets.logs.get(id) ?? [], String))
+      for (const [entry, { length }] of Map.groupBy(tickets.logs.get(id) ?? [], String))
         if (length > 1 || !expected.has(entry))
           yield `${entry} is in the log ${length} times instead of ${Number(expected.has(entry))}`;
   },
@@ -73,7 +72,7 @@ const aRetryKeepsIdempotencyKeys: ActorInvariant<Tickets> = {
   *violations({ runs }) {
     for (const [task, keys] of runs)
       if (new Set(keys).size > 1) yield `the promise of ${task} ran with the keys ${keys.join(' and ')}`;
-    for (const [key, tasks] of groupBy(runs.keys(), (task) => runs.get(task)![0]!))
+    for (const [key, tasks] of Map.groupBy(runs.keys(), (task) => runs.get(task)![0]!))
       if (tasks.length > 1) yield `the promises of ${tasks.join(' and ')} share the key ${key}`;
   },
 };

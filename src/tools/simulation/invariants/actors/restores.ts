@@ -1,4 +1,3 @@
-import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import type { Invocation } from '../../protocols/actors/restores/wallet-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
@@ -37,7 +36,7 @@ const aRestoreIssuesNoKeyTwice: ActorInvariant<Timelines> = {
     // A timer that is in the backup's mailbox, or due before an entry in it, is the same transition in every timeline.
     const identityOf = ({ invocation: { purchase, cause }, invocation }: PromiseRun): string =>
       nameOf(cause === 'timer' && queuedBehind.has(purchase.id) ? { purchase, cause } : invocation);
-    for (const [key, ofKey] of groupBy(runs, ({ key }) => key)) {
+    for (const [key, ofKey] of Map.groupBy(runs, ({ key }) => key)) {
       const names = new Set(ofKey.map(identityOf));
       if (names.size > 1) yield `${[...names].join(' and ')} share the key ${key}`;
     }
@@ -49,7 +48,7 @@ const aRestoreKeepsKeysInFlight: ActorInvariant<Timelines> = {
   *violations({ runs, isLive }) {
     // A running client may repeat an event that is not in the backup, which then starts a new invocation.
     if (isLive) return;
-    for (const [name, ofName] of groupBy(runs, ({ invocation }) => nameOf(invocation))) {
+    for (const [name, ofName] of Map.groupBy(runs, ({ invocation }) => nameOf(invocation))) {
       const keys = new Set(ofName.map(({ key }) => key));
       if (keys.size > 1) yield `${name} ran with the keys ${[...keys].join(' and ')}`;
     }
@@ -61,7 +60,7 @@ const aRestoreResumesTheBackup: ActorInvariant<Timelines> = {
   *violations({ kept, lost, logged, busy }) {
     for (const wallet of busy) yield `${wallet} has not finished its purchase`;
     for (const id of kept) if (!logged.includes(id)) yield `${id} was acknowledged, but is in no log`;
-    for (const [id, { length }] of groupBy(logged, String)) {
+    for (const [id, { length }] of Map.groupBy(logged, String)) {
       if (length > 1) yield `${id} is in the log ${length} times`;
       if (lost.has(id)) yield `${id} was made after the backup, but has survived a restore`;
     }

@@ -13,7 +13,6 @@ import {
   searchStateOf,
 } from '../../../../../machines/actor-system/shard/storage/machine-records.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
-import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import { inLowerCase, inUpperCase, type LabelContext } from '../../protocols/actors/search/label-machine.ts';
 import type { StoredActor, StoredShard } from '../../protocols/actors/worlds/stored-shard.ts';
 import type { ActorInvariant } from './invariant.ts';
@@ -24,7 +23,7 @@ export function* mismatches(
   actual: readonly string[],
   expected: readonly string[],
 ): Iterable<string> {
-  const [found, wanted] = [groupBy(actual, String), groupBy(expected, String)];
+  const [found, wanted] = [Map.groupBy(actual, String), Map.groupBy(expected, String)];
   for (const item of new Set([...expected, ...actual])) {
     const [count, wantedCount] = [found.get(item)?.length ?? 0, wanted.get(item)?.length ?? 0];
     if (count !== wantedCount) yield `${what}: found ${count} of '${item}' instead of ${wantedCount}`;
@@ -55,7 +54,7 @@ export const countsMatchTheActors: ActorInvariant<StoredShard> = {
       Array.from(readTable(journal, [TABLES.group], GROUP_COUNT), ([, { machine, status, state, count }]) =>
         [machine, status, state, count].join(' '),
       ),
-      Array.from(groupBy(actors, groupOf).values(), (members) => {
+      Array.from(Map.groupBy(actors, groupOf).values(), (members) => {
         const { key, status, state } = members[0]!;
         return [machineOf(key), status, state, members.length].join(' ');
       }),

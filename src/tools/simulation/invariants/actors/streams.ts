@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamedEvent } from '../../../../actor-system/references/event-types.ts';
-import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import { type Narration, TOKENS } from '../../protocols/actors/streams/stream-machines.ts';
 import type { ActorInvariant } from './invariant.ts';
 
@@ -32,7 +31,7 @@ const theLastRunIsTheAnswer: ActorInvariant<Streamed> = {
   *violations({ answers, readers }) {
     for (const { events } of readers) {
       const tokens = events.filter(({ event }) => event.type === 'token');
-      for (const [run, ofRun] of groupBy(tokens, ({ run }) => run)) {
+      for (const [run, ofRun] of Map.groupBy(tokens, ({ run }) => run)) {
         const { execution } = ofRun[0]!.event;
         if (!ofRun.every(({ event }, index) => isDeepStrictEqual(event, { type: 'token', execution, index })))
           yield `the run ${run} does not have the first tokens of one execution`;

@@ -13,7 +13,7 @@ export function checkRoutes(routes: Routes): void {
 
 function follow(routes: Routes, from: number, to: number): void {
   const path = [from];
-  for (let at = from; at !== to; ) {
+  for (let at = from; at !== to;) {
     const next = routes.get(at)?.get(to);
     if (next === undefined || path.includes(next)) {
       const problem = next === undefined ? 'has no next hop' : `loops back to ${next}`;

@@ -9,7 +9,7 @@ import fc from '../../../../fast-check.ts';
 const SIZES = [0, 10, 256 * 1024, 256 * 1024 + 1, 1_500_000];
 
 describe('LeaseStream', () => {
-  it('delivers each frame once and in order, however messages are lost, repeated and reordered', () => {
+  it('delivers each frame once and in order, however messages are lost, repeated and reordered', async () => {
     const step = fc.record({
       kind: fc.constantFrom('push', 'deliver', 'deliver', 'repeat', 'lose', 'tick'),
       pick: fc.nat(100),
@@ -58,6 +58,6 @@ describe('LeaseStream', () => {
       }
       expect(received).to.deep.equal(sent);
     });
-    fc.assert(property, { numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 });

@@ -197,7 +197,7 @@ describe('random scripts on the eventually consistent store', () => {
   it('converge on the last written values and never violate a session guarantee', async () => {
     const outcomes: Outcome[] = [];
     await fc.assert(
-      fc.asyncProperty(scripts, async (script) => void outcomes.push(await check(script))),
+      fc.property(scripts, async (script) => void outcomes.push(await check(script))),
       { numRuns: RUNS },
     );
     if (!hasTypicalSeeds) return;

@@ -14,7 +14,6 @@ import {
 import { pick } from '../../../pick.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { ActorClient } from '../recorder/sender.ts';
-import { collect } from '../worlds/collect.ts';
 import type { Chore, ClerkContext, ClerkEnvironment } from './clerk-types.ts';
 import type { clerk } from './pause-machines.ts';
 
@@ -226,7 +225,9 @@ export class PauseWorkload extends OptionalWorkload<PauseClient> implements Cler
   async #checkListing({ id, pause }: Incarnation): Promise<void> {
     const { client } = this;
     const described = await client.get('clerk', id).describe(NO_TIMEOUT);
-    const listed = await collect(client.list({ machine: 'clerk', idPrefix: id, isPaused: true }, NO_TIMEOUT));
+    const listed = await Array.fromAsync(
+      client.list({ machine: 'clerk', idPrefix: id, isPaused: true }, NO_TIMEOUT),
+    );
     const found = { describe: described.isPaused, list: listed.length > 0 };
     assertInvariants([pausesAreListed], { id, isPaused: pause !== undefined, found });
   }

@@ -21,19 +21,6 @@ export function describeCall({ kind, id, actor, event }: Call): string {
   return `${kind} ${id}${event === undefined ? '' : ` (${event.type})`} to ${actor}`;
 }
 
-export function groupBy<Value>(
-  values: Iterable<Value>,
-  keyOf: (value: Value) => string,
-): Map<string, Value[]> {
-  const groups = new Map<string, Value[]>();
-  for (const value of values) {
-    const group = groups.get(keyOf(value));
-    if (group === undefined) groups.set(keyOf(value), [value]);
-    else group.push(value);
-  }
-  return groups;
-}
-
 /** A history, indexed for the invariants. */
 export class Evidence {
   readonly history: History;
@@ -60,7 +47,7 @@ export class Evidence {
   constructor(history: History) {
     this.history = history;
     this.calls = new Map(history.calls.map((call) => [call.id, call]));
-    this.callsByActor = groupBy(history.calls, ({ actor }) => actor);
+    this.callsByActor = Map.groupBy(history.calls, ({ actor }) => actor);
     this.snapshots = history.calls.flatMap((call) =>
       snapshotsOf(call).map((snapshot) => ({ call, snapshot })),
     );
@@ -73,12 +60,12 @@ export class Evidence {
       for (const [index, entry] of context.log.entries())
         this.positions.set(entry, { incarnation, length: index + 1 });
     const actions = history.effects.filter(({ kind }) => kind === 'action');
-    this.actions = groupBy(actions, ({ entry }) => entry);
+    this.actions = Map.groupBy(actions, ({ entry }) => entry);
     const invocations = history.effects.filter(({ kind }) => kind === 'invocation');
-    this.invocations = groupBy(invocations, ({ entry }) => entry);
+    this.invocations = Map.groupBy(invocations, ({ entry }) => entry);
     const [reports] = history.reports.values();
     const named = reports?.deadLetters.filter(({ entry }) => entry !== undefined) ?? [];
-    this.deadLetters = groupBy(named, ({ entry }) => entry!);
+    this.deadLetters = Map.groupBy(named, ({ entry }) => entry!);
     this.failures = reports?.failures ?? [];
   }
 

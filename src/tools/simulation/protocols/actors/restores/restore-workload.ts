@@ -3,7 +3,6 @@ import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { type PromiseRun, RESTORE_INVARIANTS } from '../../../invariants/actors/restores.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
-import { groupBy } from '../recorder/evidence.ts';
 import type { Invocation, Wallet, WalletContext, WalletEnvironment } from './wallet-machine.ts';
 
 type RestoreClient = Pick<Actors<{ readonly wallet: Wallet }>, 'start' | 'get'>;
@@ -44,7 +43,7 @@ export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements 
   #isBuying = true;
 
   get counts(): Readonly<Record<string, number>> {
-    const byKey = [...groupBy(this.#runs, ({ key }) => key).values()];
+    const byKey = [...Map.groupBy(this.#runs, ({ key }) => key).values()];
     return {
       restores: this.timeline,
       restoredInvocations: byKey.filter((runs) => runs[0]!.timeline !== runs.at(-1)!.timeline).length,

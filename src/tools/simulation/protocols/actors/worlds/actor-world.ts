@@ -34,7 +34,6 @@ import {
   queuedJob,
   serialJob,
 } from '../queues/queue-machines.ts';
-import { groupBy } from '../recorder/evidence.ts';
 import { callError, History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import { link, RECOVERY_MACHINES_URL, wallet } from '../recovery-machines.ts';
@@ -313,7 +312,7 @@ export abstract class ActorWorld extends WatchedWorld {
       attach({
         ...handlers,
         receive: (envelopes, node) => {
-          for (const [name, own] of groupBy(envelopes, processOf))
+          for (const [name, own] of Map.groupBy(envelopes, processOf))
             (links.get(name) ?? handlers).receive(own, node);
         },
       });

@@ -7,7 +7,6 @@ import { LocalBackend } from '../../../../../actor-system/backends/local/local-b
 import { Actors } from '../../../../../actor-system/references/actors.ts';
 import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
 import { readShards } from '../../../../../actor-system/system/read-shards.ts';
-import type { ThreadPage } from '../../../../../cluster/backup/backup-file.ts';
 import { threadsToThreads } from '../../../../../cluster/backup/restore-actors.ts';
 import { CallScope } from '../../../../../cluster/call-scope.ts';
 import { GivenUpError, TimeoutError } from '../../../../../errors.ts';
@@ -26,7 +25,6 @@ import {
   OWNER,
   programOptions,
 } from './actor-world.ts';
-import { collect } from './collect.ts';
 
 /** A durable actor system with one shard on each node. */
 export class DurableWorld extends ActorWorld {
@@ -63,7 +61,9 @@ export class DurableWorld extends ActorWorld {
     const link = { gateway: this.addLink(BACKUP_TOOL, SHARD).gateway, calls: new CallScope() };
     for (; ; await pause(host.clock, BACKUP_PAUSE_MS)) {
       try {
-        const pages = await readShards(link, { timeoutMs: BACKUP_WAIT_MS }, collect<ThreadPage>);
+        const pages = await readShards(link, { timeoutMs: BACKUP_WAIT_MS }, (pages) =>
+          Array.fromAsync(pages),
+        );
         return async () => {
           for await (const batch of threadsToThreads(pages, nodes.length, nodes.length))
             for (const [thread, writes] of batch.entries())

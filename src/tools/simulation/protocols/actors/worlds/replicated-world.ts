@@ -33,7 +33,6 @@ import {
   OWNER,
   programOptions,
 } from './actor-world.ts';
-import { collect } from './collect.ts';
 
 /** With the timeouts of threads, heartbeats would dominate a partitioned run, which is long and has many nodes, and one turn of an overloaded run would outlast them. */
 const SLOW_TIMES: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Name]> } = {
@@ -113,7 +112,7 @@ export class ReplicatedWorld extends ActorWorld {
     const { gateway } = this.addLink(BACKUP_TOOL, clientRole);
     for (let attempt = 0; ; attempt++) {
       try {
-        const chunks = await collect(
+        const chunks = await Array.fromAsync(
           readSnapshot(gateway, nodes[attempt % nodes.length]!, undefined, BACKUP_WAIT_MS),
         );
         const position = chunks[0]!.index;

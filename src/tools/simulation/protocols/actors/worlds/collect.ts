@@ -1,6 +1,0 @@
-/** Like `Array.fromAsync`, which Node.js 20 does not have. */
-export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const all: Item[] = [];
-  for await (const item of items) all.push(item);
-  return all;
-}
