@@ -22,6 +22,17 @@ export class TooManyTombstonesError extends SynodError {
   }
 }
 
+/** A server rejects a write of a session that has seen writes of a server that this one does not know yet. */
+export class UnmetServerError extends SynodError {
+  constructor(server: number, unknown: number) {
+    super(
+      'SYNOD_DEPENDENCY',
+      `the write had no effect: this session has seen writes of server ${unknown}, which server ${server} does not know yet. ` +
+        'Try again when the servers are connected, or move the client to another server',
+    );
+  }
+}
+
 /** Reported as a warning when a clock refers to a server that is not a known member. */
 export class UnknownMemberError extends SynodError {
   constructor(server: number, what: string) {

@@ -14,6 +14,8 @@ export class Peer {
   hasAnswered = false;
   /** For how long the peer has been unreachable, counted in gossip rounds. */
   absentMs = 0;
+  /** The number of transfers to the peer that were given up since the last one that it ended. */
+  abandoned = 0;
   /** Whether the peer is fetching missing writes. */
   isSyncing = false;
   /**

@@ -9,7 +9,6 @@ import type {
   EventualStatus,
   MembersNoted,
   Pong,
-  Read,
   ReadRefused,
   Unattached,
   Values,
@@ -19,15 +18,14 @@ import type {
   Written,
 } from '../client-messages.ts';
 import { countOperations } from '../encoding/operations.ts';
-import { BadOperationError, TooManyTombstonesError } from '../errors.ts';
+import { BadOperationError, TooManyTombstonesError, UnmetServerError } from '../errors.ts';
 import { isServers } from '../messages.ts';
 import { canServeRead } from '../versions/causality.ts';
+import { serverOf } from '../versions/origin.ts';
 import { isSession, PAST_RANGES_MAX, type Session } from '../versions/session.ts';
 import { isRanges, WriteSet } from '../versions/write-set.ts';
 import {
   type Arguments,
-  checkClock,
-  checkRanges,
   gatherLater,
   isFetching,
   neighboursOf,
@@ -66,8 +64,9 @@ export const guards = {
   /** An earlier message of the client has not arrived. */
   isAfterGap: (args: Arguments) => distanceFromExpected(args) > 0,
   isDuplicate: (args: Arguments) => distanceFromExpected(args) < 0,
-  isInvalidRead: ({ context, event }: Arguments) =>
-    event.type === 'read' && findReadError(context, event) !== undefined,
+  isInvalidRead: ({ event }: Arguments) =>
+    event.type === 'read' &&
+    !(isRanges(event.past) && Array.isArray(event.keys) && event.keys.every(isWellFormedString)),
   holdsSessionPast: ({ context, event }: Arguments) =>
     event.type === 'read' && canServeRead(context.state.applied, event.past),
 };
@@ -120,8 +119,7 @@ function write({ context, event }: Arguments): Effect[] {
   const attached = context.attachments.find(attachment)!;
   attached.expected += 1;
   try {
-    checkClock(context, session.order);
-    checkRanges(context, session.past);
+    checkMembersOf(context, session);
     countOperations(event.operations);
     checkRoomForTombstones(context, session);
   } catch (error) {
@@ -173,11 +171,21 @@ function gather({ context }: Pick<Arguments, 'context'>): Effect[] {
 /**
  * The writes of a session that is ahead of this server can leave tombstones that stay until the server has caught up. If
  * the session's earlier writes are lost, it never does.
- * @throws SynodError `SYNOD_DEPENDENCY` if the server already keeps too many of them.
+ * @throws SynodError `SYNOD_DEPENDENCY` if the server already keeps too many of them for the origin of those writes.
  */
-function checkRoomForTombstones({ server, state, settings, stuck }: ReplicaContext, { past }: Session): void {
-  if (Math.min(stuck, state.versions.tombstones) <= settings.tombstonesMax) return;
-  if (!canServeRead(state.applied, past)) throw new TooManyTombstonesError(server, settings.tombstonesMax);
+function checkRoomForTombstones({ server, state, settings }: ReplicaContext, { past }: Session): void {
+  const { tombstonesMax } = settings;
+  if (state.stuckBehind(past) > tombstonesMax) throw new TooManyTombstonesError(server, tombstonesMax);
+}
+
+/**
+ * A server that has just started empty may not know all members yet. Its peers would reject a clock that names others.
+ * @throws SynodError `SYNOD_DEPENDENCY` if the session names such a server.
+ */
+function checkMembersOf({ server, members }: ReplicaContext, { order, past }: Session): void {
+  const origins = [...order.filter((_, at) => at % 2 === 0), ...past.map(([origin]) => origin!)];
+  const unknown = origins.map(serverOf).find((one) => !members.has(one));
+  if (unknown !== undefined) throw new UnmetServerError(server, unknown);
 }
 
 function detach({ context, event }: Arguments): void {
@@ -198,9 +206,9 @@ function answerPing({ context, event }: Arguments): Effect[] {
   return [send<Pong>(event.from, { type: 'pong', number: event.number })];
 }
 
-function rejectRead({ context, event }: Arguments): Effect[] {
+function rejectRead({ event }: Arguments): Effect[] {
   assertEvent(event, 'read');
-  const { code, message } = findReadError(context, event)!;
+  const { code, message } = new BadOperationError("a read requires the session's past and an array of keys");
   return [send<ReadRefused>(event.from, { type: 'readRefused', id: event.id, code, message })];
 }
 
@@ -283,17 +291,4 @@ function isWrite(message: Write): boolean {
     isSession(session) &&
     isBinary(operations)
   );
-}
-
-function findReadError(context: ReplicaContext, { past, keys }: Read): SynodError | undefined {
-  if (!isRanges(past) || !Array.isArray(keys) || !keys.every(isWellFormedString)) {
-    return new BadOperationError("a read requires the session's past and an array of keys");
-  }
-  try {
-    checkRanges(context, past);
-    return undefined;
-  } catch (error) {
-    if (error instanceof SynodError) return error;
-    throw error;
-  }
 }

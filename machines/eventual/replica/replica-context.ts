@@ -72,6 +72,8 @@ export interface Sending {
   readonly nonce: number;
   /** The keys of the versions that the receiver lacked. */
   readonly keys: ReadonlySet<string>;
+  /** Whether a collection has kept the tombstone of one of those keys. */
+  keepsTombstones: boolean;
 }
 
 export interface ReplicaContext {
@@ -124,8 +126,6 @@ export interface ReplicaContext {
   collectedUnder: string | undefined;
   /** The number of tombstones that the last collection could not remove, even without waiting for other servers. */
   uncollectable: number;
-  /** How many of those supersede a write that this server lacks. */
-  stuck: number;
 }
 
 export type ReplicaEvent =
@@ -173,7 +173,6 @@ export function newReplicaContext(input: ReplicaInput): ReplicaContext {
     sending: new Map(),
     collectedUnder: undefined,
     uncollectable: 0,
-    stuck: 0,
   };
 }
 

@@ -65,6 +65,7 @@ function handleReceipt(args: Arguments): Effect[] {
     const unsent = hasAnswered ? new WriteSet(receipt.fetched) : peer.held;
     context.toFetch.addAll(unsent.minus(context.state.held));
     trimLog(context);
+    if (!receipt.isSyncing && context.sending.has(receipt.sender)) peer.abandoned = 0;
     const effects = receipt.isSyncing ? [] : stopSending(context, receipt.sender);
     if (receipt.probe === 0 || receipt.probe !== peer.probe || receipt.isSyncing) return effects;
     return [...effects, ...resendLost(context, receipt.sender)];
@@ -128,8 +129,7 @@ function gossip({ context }: OnlyContext): Effect[] {
     context,
     reachable.filter((server) => !othersLearning.has(server)),
   );
-  for (const to of sending.keys())
-    if (peerOf(context, to).absentMs >= settings.syncIdleMs) effects.push(...stopSending(context, to));
+  effects.push(...abandonTransfers(context));
   // The response shows whether an outgoing transfer is still wanted.
   effects.push(...post(context, [...sending.keys()], probeMessage(context, 0), 'early'));
   if (digest === context.sentDigest) {
@@ -141,6 +141,21 @@ function gossip({ context }: OnlyContext): Effect[] {
   }
   informed.clear();
   return effects;
+}
+
+/**
+ * Ends the transfers to servers that have been unreachable for too long. A transfer that keeps tombstones ends after
+ * `absenceMs`. But a piece on a slow link also makes its receiver seem unreachable, so that time grows with each attempt.
+ */
+function abandonTransfers(context: ReplicaContext): Effect[] {
+  const { absenceMs, syncRetryMs, syncIdleMs } = context.settings;
+  return [...context.sending].flatMap(([to, { keepsTombstones }]) => {
+    const peer = peerOf(context, to);
+    const patienceMs = keepsTombstones ? absenceMs + syncRetryMs * (2 ** peer.abandoned - 1) : syncIdleMs;
+    if (context.routes.has(to) || peer.absentMs < Math.min(patienceMs, syncIdleMs)) return [];
+    peer.abandoned += 1;
+    return stopSending(context, to);
+  });
 }
 
 /**

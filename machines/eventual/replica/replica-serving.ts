@@ -49,7 +49,7 @@ function beginSending(args: Arguments): Effect[] {
       members: () => [...context.members],
       pieceBytesMax: settings.pieceBytesMax,
     };
-    sending.set(sender, { sync, nonce, keys: new Set(missing.keys) });
+    sending.set(sender, { sync, nonce, keys: new Set(missing.keys), keepsTombstones: false });
     return [
       ...persistRedo(context),
       stop('syncSender', String(sender)),

@@ -96,6 +96,8 @@ function findMissing({ context }: OnlyContext): void {
   toFetch.addAll(missingBefore);
   context.toFetch = lacking.meet(toFetch);
   context.missingBefore = lacking;
+  // Otherwise an isolated server would keep all its new tombstones for writes that it may never get.
+  if (neighboursOf(context).length === 0) state.endCatchUp();
   // No transfer will complete the versions of an interrupted one if its source is gone. They must still spread.
   const hasAnswer = neighboursOf(context).some((server) => peers.get(server)?.hasAnswered);
   if (isFetching(context) || !hasAnswer) return;

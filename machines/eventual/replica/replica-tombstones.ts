@@ -38,11 +38,9 @@ export const guards = {
 /** A transfer must be able to send a successor for each version that it has listed, so its keys keep their tombstones. */
 function collect(context: ReplicaContext, upTo: VectorClock): void {
   const transfers = [...context.sending.values()];
-  let pinned = 0;
   context.uncollectable = context.state.collect(upTo, (key) => {
-    const isPinned = transfers.some(({ keys }) => keys.has(key));
-    if (isPinned) pinned += 1;
-    return isPinned;
+    const listing = transfers.filter(({ keys }) => keys.has(key));
+    for (const transfer of listing) transfer.keepsTombstones = true;
+    return listing.length > 0;
   });
-  context.stuck = context.uncollectable - pinned;
 }

@@ -78,6 +78,8 @@ export class ServerState {
   #contested: VectorClock;
   /** What another server held when this one started without data, until {@link endCatchUp}. */
   #toCatchUp: VectorClock = NO_CLOCK;
+  /** For each origin, the number of tombstones that the last {@link collect} kept for a missing write of that origin. */
+  readonly #stuck = new Map<Origin, number>();
   /** The writes of other servers that {@link takeRedo} has not returned yet. */
   #unjournaled = new WriteSet();
   #counter: number;
@@ -139,6 +141,7 @@ export class ServerState {
         this.#floor,
         this.#contested,
         this.#toCatchUp,
+        this.#stuck,
         this.#unjournaled,
         this.#counter,
         this.#isDirty,
@@ -332,9 +335,13 @@ export class ServerState {
    */
   collect(upTo: VectorClock, isPinned: (key: string) => boolean): number {
     let uncollectable = 0;
+    this.#stuck.clear();
     for (const tombstone of this.versions.eachTombstone()) {
       const { origin, counter, key, superseded } = tombstone;
-      if (!isCollectable(tombstone, superseded, this.held) || isPinned(key)) {
+      if (!isCollectable(tombstone, superseded, this.held)) {
+        uncollectable += 1;
+        this.#countStuck(superseded);
+      } else if (isPinned(key)) {
         uncollectable += 1;
       } else if (counter <= counterOf(upTo, origin)) {
         this.versions.drop(origin, counter);
@@ -344,6 +351,24 @@ export class ServerState {
       }
     }
     return uncollectable;
+  }
+
+  /** Returns how many tombstones wait for an origin of which this server also lacks a write in a session's past. */
+  stuckBehind(past: Ranges): number {
+    let most = 0;
+    for (const ranges of past) {
+      const count = this.#stuck.get(ranges[0]!) ?? 0;
+      if (count > most && !this.applied.includesRanges([ranges])) most = count;
+    }
+    return Math.min(most, this.versions.tombstones);
+  }
+
+  #countStuck(superseded: VectorClock): void {
+    for (let at = 0; at < superseded.length; at += 2) {
+      const origin = superseded[at]!;
+      if (this.held.upTo(origin) < superseded[at + 1]!)
+        this.#stuck.set(origin, (this.#stuck.get(origin) ?? 0) + 1);
+    }
   }
 
   /** Starts a store transaction with all unwritten changes. */

@@ -173,9 +173,7 @@ describe('the eventual replica, serving clients', () => {
     expect(rejectionCode({ number: 3, operations: Uint8Array.of(1, 107, 1, 1, 0xc1) })).to.equal(
       'SYNOD_BAD_OPERATION',
     );
-    expect(rejectionCode({ number: 4, session: { order: [9, 1], past: [] } })).to.equal(
-      'SYNOD_UNKNOWN_MEMBER',
-    );
+    expect(rejectionCode({ number: 4, session: { order: [9, 1], past: [] } })).to.equal('SYNOD_DEPENDENCY');
     expect(clientResponses(driver.write(put('k'), { number: 5 }))[0]!.type).to.equal('written');
     expect(driver.server.values()).to.deep.equal({ k: 'v' });
     for (const message of [{ attachment: 1 }, { number: 'x' }, { session: {} }, { operations: 'x' }]) {
@@ -199,7 +197,7 @@ describe('the eventual replica, serving clients', () => {
     });
     expect(read([[1, 1, 2]], 'none')).to.deep.equal({ type: 'behind', id: 7 });
     expect(read([[2, 1, 1]], 'k')).to.deep.equal({ type: 'behind', id: 7 });
-    expect(read([[9, 1, 1]], 'k')).to.include({ type: 'readRefused', code: 'SYNOD_UNKNOWN_MEMBER' });
+    expect(read([[9, 1, 1]], 'k')).to.deep.equal({ type: 'behind', id: 7 });
     expect(read([0], 'k')).to.include({ type: 'readRefused', code: 'SYNOD_BAD_OPERATION' });
   });
 

@@ -87,6 +87,14 @@ describe('the eventual replica, collecting tombstones', () => {
     expect(tombstonesOf(driver)).to.equal(3);
   });
 
+  it('does not reject those writes because of tombstones that wait for the writes of other sessions', () => {
+    const driver = new ReplicaDriver({ tombstonesMax: 2 });
+    const unlucky = { order: [2, 1], past: [[2, 1, 1]] };
+    driver.write(deletes('k', 'l', 'm'), { session: unlucky });
+    const session = { order: [3, 1], past: [[3, 1, 1]] };
+    expect(sent(driver.write(deletes('n'), { number: 2, session }), 'written')).to.have.length(1);
+  });
+
   it('does not reject those writes because of tombstones that it keeps for a transfer', () => {
     const driver = new ReplicaDriver({ tombstonesMax: 0 });
     driver.write([{ key: 'listed', value: 1 }]);
@@ -98,13 +106,41 @@ describe('the eventual replica, collecting tombstones', () => {
 
   it('keeps the tombstone of a key that an outgoing transfer has listed, until the transfer ends', () => {
     const driver = new ReplicaDriver({ absenceMs: 0 });
+    driver.reach(2);
     driver.write([{ key: 'listed', value: 1 }]);
     driver.receiveFromPeer({ type: 'syncRequest', sync: 5, applied: [], copy: 0 });
     driver.write(deletes('listed', 'other'), { number: 2 });
+    driver.receiveReceipt([[1, 1, 3]], 2, true);
     driver.pass(collectMs);
     expect([...driver.server.state.versions.eachTombstone()].map(({ key }) => key)).to.deep.equal(['listed']);
-    driver.receiveReceipt([]);
+    driver.receiveReceipt([[1, 1, 3]]);
     driver.pass(collectMs);
+    expect(tombstonesOf(driver)).to.equal(0);
+  });
+
+  it('gives up a transfer that keeps tombstones after absenceMs, and waits longer after each attempt', () => {
+    const driver = new ReplicaDriver();
+    const waitsMs = [];
+    for (let sync = 1; sync <= 8; sync++) {
+      driver.reach(2);
+      driver.write([{ key: 'listed', value: 1 }], { number: 2 * sync - 1 });
+      driver.receiveFromPeer({ type: 'syncRequest', sync, applied: [], copy: 0 });
+      driver.write(deletes('listed'), { number: 2 * sync });
+      driver.reach();
+      let waitedMs = 0;
+      for (; tombstonesOf(driver) > 0; waitedMs += gossipMs) driver.pass(gossipMs);
+      waitsMs.push(waitedMs);
+    }
+    expect(waitsMs[0]).to.be.within(absenceMs, absenceMs + 2 * gossipMs + collectMs);
+    expect(waitsMs.at(-1)).to.be.at.least(SETTINGS.syncIdleMs);
+  });
+
+  it('removes its new tombstones if it has started empty and its only neighbour is gone before the transfer', () => {
+    const driver = new ReplicaDriver();
+    driver.server.state.follow([2, 5], [2, 5]);
+    driver.pass(gossipMs);
+    driver.write(deletes('k'));
+    driver.pass(absenceMs + 2 * collectMs);
     expect(tombstonesOf(driver)).to.equal(0);
   });
 
