@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { LINES_MAX } from '../../../../src/tools/simulation/search/summary.ts';
 import { moduleBeside } from '../../../files.ts';
 import { Workplace } from '../synod-process.ts';
 
@@ -58,14 +59,14 @@ describe('synod search', () => {
     expect((await resume("['crash']", '1')).lines).to.have.length(narrowed.lines.length);
   });
 
-  it('explains a violation in at most twenty lines and writes a trace that reproduces it', async () => {
+  it('explains a violation in a limited number of lines and writes a trace that reproduces it', async () => {
     const file = join(workplace.path, 'found.jsonl');
     const args = ['search', '--protocol', FAULTY, '--nodes', '3', '--runs', '50', '--trace', file];
     const { status, stdout } = await workplace.run(args);
     expect(status).to.equal(1);
     const lines = stdout.trimEnd().split('\n');
     expect(lines[0]).to.match(/^reads are confirmed: /);
-    expect(lines.filter((line) => line.startsWith('  '))).to.have.length.within(2, 20);
+    expect(lines.filter((line) => line.startsWith('  '))).to.have.length.within(2, LINES_MAX);
     expect(lines.at(-2)).to.match(/^\d+ of \d+ injected faults are needed; reproduce: npx synod replay /);
     const replayed = await workplace.run(['replay', file]);
     expect(replayed.status).to.equal(1);
