@@ -89,9 +89,12 @@ export function nextTurn(): Promise<void> {
   return new Promise((resolve) => realClock.soon(resolve));
 }
 
-/** Resolves when the promise job queue is empty, because Node.js runs `nextTick` callbacks only then. */
+/**
+ * Resolves when the promise job queue is empty. Node.js runs a `nextTick` callback only then, provided that a promise job
+ * has queued it. A callback that other code has queued runs before the jobs.
+ */
 export function promiseJobs(): Promise<void> {
-  return new Promise((resolve) => nextTick(resolve));
+  return new Promise((resolve) => void Promise.resolve().then(() => nextTick(resolve)));
 }
 
 /** A web stream closes in a `nextTick` callback, so a pipeline needs one for each of its stages. */

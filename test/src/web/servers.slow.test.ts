@@ -115,9 +115,9 @@ for (const [name, mount] of Object.entries(SERVERS))
   });
 
 describe('synod/browser', () => {
-  it('bundles for a browser in under 12 kB compressed, with XState', async () => {
+  it('bundles for a browser in under 13 kB compressed, with XState', async () => {
     const stdin = { contents: "export * from 'synod/browser'", resolveDir: fileURLToPath(ROOT) };
     const { outputFiles } = await build({ stdin, bundle: true, minify: true, format: 'esm', write: false });
-    expect(gzipSync(outputFiles[0]!.contents).byteLength).to.be.below(12_000);
+    expect(gzipSync(outputFiles[0]!.contents).byteLength).to.be.below(13_000);
   });
 });

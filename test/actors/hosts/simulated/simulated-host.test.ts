@@ -521,6 +521,16 @@ describe('SimulatedHost', () => {
       expect(log).to.deep.equal(['before, asked for first', 'client', 'after']);
     });
 
+    it('waits for the promise jobs of a client if a callback of the event loop starts the run', async () => {
+      await using host = pingHost().host;
+      const client = async () => {
+        for (let job = 0; job < 10; job++) await undefined;
+        await new Promise<void>((resolve) => host.clock.after(5, resolve));
+      };
+      await new Promise((resolve) => setImmediate(() => resolve(host.runWhile(client(), 100))));
+      expect(host.clock.now()).to.equal(5);
+    });
+
     it('pauses virtual time while a program loads', async () => {
       const all = pingHost({ nodes: ['a', 'b'] });
       await using host = all.host;
