@@ -28,6 +28,8 @@ interface LostConnectionsOptions {
 export class LostConnections {
   readonly #options: LostConnectionsOptions;
   #cuts = 0;
+  /** Nodes are no longer notified of the cuts with a lower number. */
+  #firstNoticedCut = 0;
 
   constructor(options: LostConnectionsOptions) {
     this.#options = options;
@@ -48,14 +50,23 @@ export class LostConnections {
   /** Schedules the notifications for both ends of a link that was disconnected in one direction. */
   cut(one: string, other: string): void {
     const { seed, clock, notify } = this.#options;
-    const random = derivedRandom(seed, 'cut', this.#cuts++);
+    const number = this.#cuts++;
+    const random = derivedRandom(seed, 'cut', number);
     for (const [name, peer] of [
       [one, other],
       [other, one],
     ] as const) {
       const isNoticed = random.next() < NOTICED;
       const delayMs = random.next() * CUT_NOTICED_MS_MAX;
-      if (isNoticed) clock.after(delayMs, () => notify(name, peer));
+      if (!isNoticed) continue;
+      clock.after(delayMs, () => {
+        if (number >= this.#firstNoticedCut) notify(name, peer);
+      });
     }
+  }
+
+  /** Drops the pending notifications of all cuts so far. */
+  forgetCuts(): void {
+    this.#firstNoticedCut = this.#cuts;
   }
 }

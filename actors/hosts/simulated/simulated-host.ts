@@ -346,10 +346,11 @@ export class SimulatedHost implements Host {
 
   /**
    * Drops every in-flight frame that will not arrive within 100 ms, so that no stale frames arrive after
-   * that.
+   * that. Nodes that have not noticed a cut link yet never do.
    */
   loseLate(): void {
     this.#network.loseLate();
+    this.#connections.forgetCuts();
   }
 
   /** Reconnects every link in both directions, and removes all extra loss, delay and limits on bandwidth. */

@@ -13,6 +13,8 @@ export interface LongWritesOptions {
 
 const PART_BYTES_MAX = 400;
 const EXTRA_PARTS_MAX = 12;
+/** Later parts have their real size. Otherwise, a write of many small records would outlast the time limit of a repair. */
+const SMALL_PARTS_MAX = 100;
 
 /**
  * Makes the store writes of a replica span many turns, as those of many megabytes do. A part has only a few bytes, and
@@ -24,10 +26,12 @@ export function longWrites({ random, isLong, work }: LongWritesOptions): Instrum
     const { state } = inputs.replica;
     const packTaken = state.packTaken.bind(state);
     let extraParts = EXTRA_PARTS_MAX;
+    let parts = 0;
     state.packTaken = (bytesMax) => {
       // Without a limit, the caller needs the whole transaction at once.
       if (bytesMax === undefined || !isLong(node)) return packTaken(bytesMax);
-      const writes = extraParts > 0 ? undefined : packTaken(partBytes);
+      const writes = extraParts > 0 ? undefined : packTaken(parts < SMALL_PARTS_MAX ? partBytes : bytesMax);
+      parts = writes === undefined ? parts + 1 : 0;
       extraParts = writes === undefined ? extraParts - 1 : random.integer(0, EXTRA_PARTS_MAX);
       if (writes === undefined) work(node);
       return writes;
