@@ -5,8 +5,6 @@
  * @module
  */
 
-import './legacy-names.ts';
-
 export { shardMachine as shard } from './actor-system/shard/shard-machine.ts';
 export { eventualProgram } from './eventual/program.ts';
 export { replica as eventualReplica } from './eventual/replica/replica.ts';
@@ -42,22 +40,10 @@ export {
   watchdog,
 } from './shared/watchdog.ts';
 export { coordinator } from './two-phase-commit/coordinator/coordinator.ts';
-export {
-  groupCoordinator,
-  /** @deprecated Use `groupCoordinator`. */
-  groupCoordinator as groupLeader,
-} from './two-phase-commit/coordinator/group-coordinator.ts';
+export { groupCoordinator } from './two-phase-commit/coordinator/group-coordinator.ts';
 export { validator } from './two-phase-commit/coordinator/validator.ts';
-export {
-  groupParticipant,
-  /** @deprecated Use `groupParticipant`. */
-  groupParticipant as follower,
-} from './two-phase-commit/participant/group-participant.ts';
-export {
-  joiningParticipant,
-  /** @deprecated Use `joiningParticipant`. */
-  joiningParticipant as newcomer,
-} from './two-phase-commit/participant/joining-participant.ts';
+export { groupParticipant } from './two-phase-commit/participant/group-participant.ts';
+export { joiningParticipant } from './two-phase-commit/participant/joining-participant.ts';
 export { participant } from './two-phase-commit/participant/participant.ts';
 export { twoPhaseCommitProgram } from './two-phase-commit/program.ts';
 export { TWO_PHASE_COMMIT_DEFAULTS, type TwoPhaseCommitSettings } from './two-phase-commit/settings.ts';

@@ -156,8 +156,6 @@ export { type NatsOptions, nats } from './cluster/network/nats.ts';
 export type { NetworkOptions } from './cluster/network/network-options.ts';
 export type {
   ClusterEvents,
-  /** An alias of `ClusterEvents`: all protocols emit the same events. */
-  ClusterEvents as EventualClusterEvents,
   NodeGroupOptions,
 } from './cluster/node-group.ts';
 export type { ConnectProgramOptions } from './cluster/programs/connect-program.ts';

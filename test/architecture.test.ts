@@ -52,7 +52,6 @@ const LAYERS = [
     'executor/handover/ executor/background-turns.ts executor/task-queues.ts ' +
       'executor/executor.ts executor/worker.ts backup/ backends/ index.ts',
   ),
-  'machines/legacy-names.ts',
   'machines/index.ts',
   'src/errors.ts',
   'src/support/',

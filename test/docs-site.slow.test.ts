@@ -37,7 +37,7 @@ describe('npm run docs', () => {
 
   it('writes a page for every entry point', () => {
     const entries = Object.keys(JSON.parse(textOf('package.json')).exports)
-      .filter((path) => path !== './package.json' && path !== './actors') // The latter is an alias.
+      .filter((path) => path !== './package.json')
       .map((path) => `modules/synod${path.slice(1).replace('/', '_')}.html`);
     expect(files()).to.include.members(entries);
   });

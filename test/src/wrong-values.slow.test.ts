@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import * as synod from 'synod';
-import * as actors from 'synod/actors';
 import * as machines from 'synod/machines';
+import * as runtime from 'synod/runtime';
 import * as simulation from 'synod/simulation';
 import { type Drive, driverOf } from '../drive.ts';
 import fc from '../fast-check.ts';
@@ -97,7 +97,7 @@ describe('invalid arguments', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  for (const [name, module] of Object.entries({ synod, actors, machines, simulation })) {
+  for (const [name, module] of Object.entries({ synod, runtime, machines, simulation })) {
     it(`cause only errors with codes in the exports of ${name}`, async () => {
       for (const [what, exported] of Object.entries(module as Readonly<Record<string, unknown>>)) {
         if (typeof exported !== 'function' || exported.prototype instanceof Error) continue;

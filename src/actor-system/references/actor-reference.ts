@@ -464,11 +464,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     return removeActor(this.#client, { kind: 'erase', machine: this.machine, id: this.id }, options);
   }
 
-  /** An alias of {@link delete}. Unlike `stop` in XState, it deletes the actor's data. */
-  override stop(options?: DeleteOptions): Promise<void> {
-    return this.delete(options);
-  }
-
   /**
    * Yields the most recent events that the actor has processed, oldest first. The `history` option of the system
    * determines how many are kept, and whether they have more than their `type`.

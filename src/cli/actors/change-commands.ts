@@ -104,7 +104,6 @@ export function addChangeCommands(group: CommandGroup): void {
   });
 
   const remove = new Command('delete')
-    .alias('stop')
     .description('Stop one actor or all that match a filter, and delete their state and history.')
     .arguments('[machine] [id]');
   addSubcommand<ChangeArguments>(group, withSelection(remove), (options, operands) =>

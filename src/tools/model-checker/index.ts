@@ -16,7 +16,7 @@
  * ```
  */
 export type { Claim, MakeClaim } from './claims.ts';
-export type { Explanation, Story } from './counterexamples/explanation.ts';
+export type { Explanation } from './counterexamples/explanation.ts';
 export {
   type Explored,
   type ExploredPass,

@@ -226,7 +226,6 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
       ...(protocol.steps === undefined && { traffic }),
     },
     markedForCrash,
-    doomed: markedForCrash,
     pauseMsMax: short?.pauseMsMax,
     settings,
     instruments,

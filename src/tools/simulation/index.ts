@@ -31,7 +31,7 @@ export {
   type SimulatedProtocolName,
 } from './protocols/index.ts';
 export { type RecordOptions, recordExperiment } from './record.ts';
-export { type Departure, type Divergence, type Replayed, type ReplayOptions, replay } from './replay.ts';
+export { type Divergence, type Replayed, type ReplayOptions, replay } from './replay.ts';
 export {
   createSimulatedCluster,
   type SimulatedCluster,

@@ -51,9 +51,6 @@ export interface Divergence {
   readonly now: ExperimentRecord | undefined;
 }
 
-/** @deprecated Use {@link Divergence}. */
-export type Departure = Divergence;
-
 /** The result of a replay. */
 export type Replayed = {
   /** The number of events that matched the recording. */
@@ -111,7 +108,7 @@ export async function rerun(
   const settings = { ...Object.fromEntries(added.map((name) => [name, false])), ...run.settings };
   // Traces of earlier versions have different states and frames, so their faults are replayed but only the
   // outcome is compared.
-  const isLegacy = trace.header.version < TRACE_VERSION;
+  const isEarlierVersion = trace.header.version < TRACE_VERSION;
   let events = 0;
   let divergence: Divergence | undefined;
   let endMs = 0;
@@ -119,7 +116,7 @@ export async function rerun(
   const compare = (now: ExperimentRecord) => {
     signal?.throwIfAborted();
     if (divergence !== undefined) return;
-    const expected = isLegacy ? now : records[events];
+    const expected = isEarlierVersion ? now : records[events];
     if (expected === undefined || JSON.stringify(expected) !== JSON.stringify(now)) {
       divergence = { n: events + 1, recorded: expected, now };
       throw new ReplayEnded('the replay diverged from the trace');
@@ -148,7 +145,7 @@ export async function rerun(
   const found = divergence as Divergence | undefined;
   if (found !== undefined) return { ...seen, kind: 'departs', departure: found };
   if (events >= until) return { ...seen, kind: 'stopped' };
-  const next = isLegacy ? undefined : records[events];
+  const next = isEarlierVersion ? undefined : records[events];
   if (next !== undefined)
     return { ...seen, kind: 'departs', departure: { n: events + 1, recorded: next, now: undefined } };
   if (!isSame(outcome, trace.outcome)) return { ...seen, kind: 'differs', recorded: trace.outcome, outcome };

@@ -3,7 +3,7 @@ import type { SimulatedHost, SimulatedHostOptions } from '../../../actors/hosts/
 import type { Rule } from '../../../actors/support/options.ts';
 import type { WeightedStrikes } from './faults/fault.ts';
 import type { FaultName, Strengths } from './faults/index.ts';
-import type { Abstraction, LegacyAbstraction } from './search/abstraction.ts';
+import type { Abstraction } from './search/abstraction.ts';
 import type { Violation } from './violation.ts';
 import type { Instrument } from './watch/instrumented-program.ts';
 import type { ViolationRecorder } from './watch/violation-recorder.ts';
@@ -41,12 +41,12 @@ export interface SimulatedProtocol {
   /**
    * Defines which states a guided search distinguishes. By default, only the states of roles are compared.
    */
-  readonly abstraction?: Abstraction | LegacyAbstraction;
+  readonly abstraction?: Abstraction;
   /** The validation rule for the protocol's settings. If omitted, any settings are accepted. */
   readonly settings?: Rule;
   /**
    * The names of the boolean settings that enable optional workloads. A trace lists them, and a replay disables
-   * those that its trace does not list, so that a new workload does not change the runs of earlier releases.
+   * those that its trace does not list, so that a new workload does not change a recorded run.
    */
   readonly workloads?: readonly string[];
   /** Creates a system in a new world, without starting it. */
@@ -88,8 +88,6 @@ export interface SystemOptions {
   readonly world: SimulatedWorld;
   /** A live set of the nodes that may crash at any moment. */
   readonly markedForCrash: ReadonlySet<string>;
-  /** @deprecated Use `markedForCrash`. */
-  readonly doomed?: ReadonlySet<string>;
   /** In a short run, the longest pause of a client between two operations. A system may draw its own instead. */
   readonly pauseMsMax?: number | undefined;
   /** Protocol settings to use instead of randomly drawn values. */
@@ -106,18 +104,6 @@ export interface Majorities {
   serve(nodes: readonly string[]): Promise<void>;
 }
 
-/** The names from the first release, kept for backward compatibility. */
-interface LegacyNames {
-  /** @deprecated Use `violations`. */
-  readonly witness?: ViolationRecorder;
-  /** @deprecated Use `mayLoseFiles`. */
-  mayForget?(node: string): boolean;
-  /** @deprecated Use `heal`. */
-  mend?(): Promise<void>;
-  /** @deprecated Use `checkIdle`. */
-  peace?(): Promise<void>;
-}
-
 /**
  * The system under test: a cluster, its clients and its invariant checks, in their own simulated world. The
  * experiment runs the world while it awaits the system's promises. The system must never run the world
@@ -128,7 +114,7 @@ interface LegacyNames {
  *  start ─▶ work ─▶ (faults) ─▶ finish ─▶ atRest ─▶ exercise ─▶ checkIdle ─▶ (restarts) ─▶ recovered ─▶ atRest ─▶ judge
  * ```
  */
-export interface System extends LegacyNames, AsyncDisposable {
+export interface System extends AsyncDisposable {
   readonly host: SimulatedHost;
   /** Records the violations detected while the world runs. */
   readonly violations: ViolationRecorder;

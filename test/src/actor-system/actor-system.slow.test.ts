@@ -58,7 +58,7 @@ for (const storage of ['in memory', 'on disk'] as const) {
       expect(await counter.output()).to.equal(2);
       expect(seen).to.deep.equal([0, 1]);
       expect(await codeOf(counter.send({ type: 'add' }))).to.equal('SYNOD_ACTOR_ENDED');
-      await counter.stop();
+      await counter.delete();
       expect(await codeOf(counter.getSnapshot())).to.equal('SYNOD_NO_SUCH_ACTOR');
       expect(await codeOf(counter.send({ type: 'add' }))).to.equal('SYNOD_NO_SUCH_ACTOR');
     });

@@ -64,7 +64,7 @@ export function defineCalls({ harness, newPath }: ModeSuite): void {
     const [, first, , between, , second] = await Promise.all([
       start('reborn'),
       ledger.ask({ type: 'add', value: 'first' }),
-      ledger.stop(),
+      ledger.delete(),
       codeOf(ledger.getSnapshot()),
       start('reborn'),
       ledger.ask({ type: 'add', value: 'second' }),
@@ -111,7 +111,7 @@ export function defineCalls({ harness, newPath }: ModeSuite): void {
     const seen: string[] = [];
     ledger.subscribe({ error: () => seen.push('error'), complete: () => seen.push('complete') });
     const codes = Promise.all([codeOf(ledger.waitFor(() => false, PATIENT)), codeOf(ledger.output(PATIENT))]);
-    await ledger.stop();
+    await ledger.delete();
     expect(await codes).to.deep.equal(['SYNOD_ACTOR_ENDED', 'SYNOD_ACTOR_ENDED']);
     await until(() => seen.length > 0);
     expect(seen).to.deep.equal(['complete']);

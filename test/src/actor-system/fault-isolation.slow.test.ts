@@ -131,7 +131,7 @@ describeModes('actors without supervision', [...MODES, 'postgres'], { nodes: 1 }
       const file = newPath();
       const ledger = await start(`gone ${how}`);
       await ledger.ask({ type: 'misbehave', how, file });
-      await ledger.stop();
+      await ledger.delete();
       await (await start(ledger.id)).getSnapshot();
       release(file);
       await until(() => harness().warningsWith('SYNOD_UNCAUGHT', message).length > 0);
@@ -164,7 +164,7 @@ describeModes('actors without supervision', [...MODES, 'postgres'], { nodes: 1 }
     for (let round = 0; round < 3; round++) {
       const task = await harness().system.start('task', { id: 'checkout', input: { file } });
       keys.add(await task.output(PATIENT));
-      await task.stop();
+      await task.delete();
     }
     expect(keys.size).to.equal(3);
     for (const key of keys) expect(key).to.match(/^task\/checkout\/0\.\(machine\)\.working#1@.+$/);

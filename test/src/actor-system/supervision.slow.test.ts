@@ -35,7 +35,7 @@ for (const storage of ['in memory', 'on disk'] as const) {
       await guardian.waitFor(({ context }) => context.ends.length === 1);
       await fails.send({ type: 'throw' });
       await guardian.waitFor(({ context }) => context.ends.length === 2);
-      await stops.stop();
+      await stops.delete();
       await guardian.waitFor(({ context }) => context.ends.length === 3);
       for (const other of others) await guardian.send({ type: 'watch', other });
       const { context } = await guardian.waitFor((snapshot) => snapshot.context.ends.length === 6);

@@ -178,7 +178,7 @@ describe('a replicated actor that is waiting for a supervised restart', () => {
     await run(ledger.send({ type: 'throwValue', value: 'no' }));
     await run(ledger.send({ type: 'add', value: 1 }));
     const asked = codeOf(ledger.ask({ type: 'finish' }));
-    await run(ledger.stop());
+    await run(ledger.delete());
     expect(await run(asked)).to.equal('SYNOD_ACTOR_ENDED');
     await advance(5000);
     expect(deadLetters).to.include.members(['a throwValue threw', 'a add stopped']);

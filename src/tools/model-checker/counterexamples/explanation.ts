@@ -26,9 +26,6 @@ export interface Explanation {
   readonly notes?: readonly string[];
 }
 
-/** @deprecated Use {@link Explanation}. */
-export type Story = Explanation;
-
 const LINES_MAX = 20;
 const OWN_LINES_MAX = 40;
 const OVERTAKEN =

@@ -131,21 +131,6 @@ export abstract class WatchedSystem<World extends WatchedWorld> {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-
-  /** @deprecated Use {@link violations}. */
-  get witness(): ViolationRecorder {
-    return this.violations;
-  }
-
-  /** @deprecated Use {@link mayLoseFiles}. */
-  mayForget(node: string): boolean {
-    return this.mayLoseFiles(node);
-  }
-
-  /** @deprecated Use {@link checkIdle}. */
-  peace(): Promise<void> {
-    return this.checkIdle();
-  }
 }
 
 /** A system that starts and crashes its nodes through the cluster API. */

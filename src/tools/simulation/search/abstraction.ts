@@ -22,15 +22,6 @@ export interface Abstraction {
   describe(node: LiveActors, mostAdvanced: LiveActors): string;
 }
 
-/**
- * {@link Abstraction} with the method names of the first release.
- * @deprecated Use {@link Abstraction}.
- */
-export interface LegacyAbstraction {
-  foremost(nodes: readonly LiveActors[]): LiveActors;
-  tell(node: LiveActors, foremost: LiveActors): string;
-}
-
 export function comparison(value: number, other: number): '<' | '=' | '>' {
   return value < other ? '<' : value > other ? '>' : '=';
 }

@@ -1,6 +1,6 @@
 import { roleOf } from '../../../../actors/core/address.ts';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
-import type { Abstraction, LegacyAbstraction, LiveActors } from './abstraction.ts';
+import type { Abstraction, LiveActors } from './abstraction.ts';
 import { NumberOrder, type TurnDescription } from './number-order.ts';
 
 /** The first moment at which a run was in an abstract state. */
@@ -23,15 +23,14 @@ export class Coverage {
   /** Without an abstraction, states differ as {@link NumberOrder} describes. */
   constructor(
     host: Pick<SimulatedHost, 'nodes' | 'running' | 'stateOf' | 'clock'>,
-    abstraction?: Abstraction | LegacyAbstraction,
+    abstraction?: Abstraction,
   ) {
     this.#host = host;
     if (abstraction === undefined) {
       const order = new NumberOrder();
       this.#describe = (node) => order.describeAfterTurn(node, this.#actorsOf(node), this.#host.running);
     } else {
-      const current = 'foremost' in abstraction ? fromLegacy(abstraction) : abstraction;
-      this.#describe = () => this.#describeWith(current);
+      this.#describe = () => this.#describeWith(abstraction);
     }
   }
 
@@ -60,13 +59,6 @@ export class Coverage {
     const { actors = [] } = this.#host.stateOf(node) ?? {};
     return new Map(actors.map(({ address, snapshot }) => [roleOf(address), snapshot]));
   }
-}
-
-function fromLegacy(abstraction: LegacyAbstraction): Abstraction {
-  return {
-    mostAdvanced: (nodes) => abstraction.foremost(nodes),
-    describe: (node, mostAdvanced) => abstraction.tell(node, mostAdvanced),
-  };
 }
 
 /** Computes the 32-bit FNV-1a hash of a string. */

@@ -55,7 +55,7 @@ describe('inspecting the actors of a system', () => {
     await until(() => seen.states('o-1').includes('paid active'));
     for (const type of ['ship', 'close']) await first.send({ type });
     await (await system.start('order', { id: 'o-2' })).send({ type: 'explode' });
-    await (await system.start('order', { id: 'o-3' })).stop();
+    await (await system.start('order', { id: 'o-3' })).delete();
     await until(() => seen.states('o-3').includes('open stopped') && seen.sent.length === seen.events.length);
 
     const { sessionId } = seen.of('actor', 'o-1')[0].actorRef;
@@ -131,7 +131,7 @@ describe('inspecting the actors of a system', () => {
           dataDir,
           inspect: after.next,
         });
-        await system.get('order', 'o-1').stop();
+        await system.get('order', 'o-1').delete();
       }
       expect(after.states('o-1').at(-1)).to.equal('paid stopped');
       expect(after.events[0].rootId).to.equal(before.of('actor', 'o-1')[0].rootId);

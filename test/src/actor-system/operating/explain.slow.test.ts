@@ -82,7 +82,7 @@ describeEachSystem('history', (open) => {
     await using system = await open({ machines });
     const actor = await system.start('idle', { id: 'o' });
     for (let count = 0; count < 10; count++) await actor.send({ type: 'note' });
-    await actor.stop();
+    await actor.delete();
     expect(await rejectionOf(all(actor.history()))).to.include({ code: 'SYNOD_NO_SUCH_ACTOR' });
     await system.start('idle', { id: 'o' });
     expect(await all(actor.history())).to.have.length(1);

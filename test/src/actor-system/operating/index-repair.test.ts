@@ -111,7 +111,7 @@ describe('the repair of the index', () => {
     await using _ = system;
     const stale = indexOf(disk);
     await system.get('order', 'touch').send({ type: 'end' });
-    await system.get('order', 'pay').stop();
+    await system.get('order', 'pay').delete();
     await system.start('order', { id: 'new' });
     const counts = await system.count();
     await world.crash(() => {

@@ -99,7 +99,7 @@ describeEachSystem('list and count', (open) => {
     });
     expect((await system.count({ machine: 'lamp' })).byState).to.deep.equal({ 'power.off': 1, plug: 1 });
     expect((await system.count({ idPrefix: 'b' })).byState).to.deep.equal({ paid: 1, 'paying.bank': 1 });
-    await system.get('order', 'c').stop();
+    await system.get('order', 'c').delete();
     await system.crash();
     expect((await system.count()).byStatus).to.deep.equal({ active: 4, done: 1, error: 0 });
   });

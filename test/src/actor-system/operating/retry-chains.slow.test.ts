@@ -153,7 +153,7 @@ describeEachSystem('retry of an actor that waits for another', (open) => {
     await using t = await openShop(open);
     await t.startInvoice();
     await t.order.ask({ type: 'watch' });
-    await t.order.stop();
+    await t.order.delete();
     await t.system.advance(1000);
     await t.invoice.send({ type: 'pay' });
     await t.system.advance(1000);
@@ -176,7 +176,7 @@ describeEachSystem('retry of an actor that waits for another', (open) => {
     await t.startInvoice();
     await t.order.send({ type: 'output' });
     await t.system.advance(1000);
-    await t.invoice.stop();
+    await t.invoice.delete();
     expect(await t.status()).to.equal('error');
     await (await t.startInvoice()).send({ type: 'pay' });
     await t.order.retry();

@@ -284,7 +284,7 @@ describeEachSystem('retry', (open) => {
     for (const type of ['ask', 'bug', 'bug']) await actor.send({ type });
     await bank.send({ type: 'answer' });
     const retried = actor.retry({ skip: true });
-    await bank.stop();
+    await bank.delete();
     await system.advance(6000);
     await retried;
     expect((await actor.getSnapshot()).context.notes).to.deep.equal([42]);

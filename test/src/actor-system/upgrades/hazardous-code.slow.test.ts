@@ -48,7 +48,7 @@ describe('code that ends its thread while actors are adapted to it', () => {
         ]);
       }
       if (release === 'exiting migration')
-        await (await system.start('counter', { id: 'new', input: 'new' })).stop(PATIENT);
+        await (await system.start('counter', { id: 'new', input: 'new' })).delete(PATIENT);
       expect(threadEnds).to.equal(3);
     });
 

@@ -46,7 +46,7 @@ describeModes(
         async 'after an eviction'() {
           // The actors of other tests have lossy values, which keep them in memory.
           for await (const { id } of harness().system.list())
-            if (!id.endsWith('after an eviction')) await harness().system.get('vault', id).stop(PATIENT);
+            if (!id.endsWith('after an eviction')) await harness().system.get('vault', id).delete(PATIENT);
           await harness().allEvicted();
         },
         'after a crash': () => harness().crashAndRestart(),

@@ -118,15 +118,15 @@ describe('synod actors --url', () => {
 
   it('changes nothing without confirmation', async () => {
     await start('c-1', 'c-2');
-    const unattended = await run('stop --id-prefix c-');
+    const unattended = await run('delete --id-prefix c-');
     expect([unattended.status, unattended.stderr]).to.deep.equal([
       2,
       '2 actors match:\n  2  note  active  open.draft\nsynod: nothing was changed. Without a terminal, add --yes to change 2 actors\n',
     ]);
-    const declined = await run('stop --id-prefix c-', { answer: async () => '\n' });
+    const declined = await run('delete --id-prefix c-', { answer: async () => '\n' });
     expect(declined.stderr).to.include('Stop and permanently delete 2 actors? [y/N] ');
     const interrupt = async () => (process.emit('SIGINT', 'SIGINT') ? '' : 'y\n');
-    const interrupted = await run('stop --id-prefix c-', { answer: interrupt });
+    const interrupted = await run('delete --id-prefix c-', { answer: interrupt });
     expect([declined.status, interrupted.status, await total('c-')]).to.deep.equal([1, 130, 2]);
   });
 
@@ -154,7 +154,7 @@ describe('synod actors --url', () => {
       await moved!.ask({ type: 'file' });
       return 'y\n';
     };
-    const { status, stdout } = await run('stop --id-prefix s- --matches open', { answer });
+    const { status, stdout } = await run('delete --id-prefix s- --matches open', { answer });
     expect([status, stdout]).to.deep.equal([0, '1 stopped, 0 failed, 1 no longer matched\n']);
     const left = jsonLines((await run('list --id-prefix s- --json')).stdout).map(({ id }) => id);
     expect(left).to.have.members(['s-0', 's-1']);
@@ -280,18 +280,18 @@ describe('synod actors --url', () => {
       ['list --url 127.0.0.1:1/secret', 2, 'must have the form'],
       ['list --application notes', 2, '--application can only'],
       ['list --insecure', 2, 'only be used with --connect'],
-      ['stop --yes', 2, 'either a machine and an id, or a filter'],
-      ['stop note --yes', 2, 'either a machine and an id, or a filter'],
-      ['stop note a --all --yes', 2, 'either a machine and an id, or a filter'],
-      ['stop --yes --id-prefix=', 2, '--id-prefix: expected'],
-      ['stop note a --data folder', 2, 'read-only'],
-      ['stop note missing', 1, 'SYNOD_NO_SUCH_ACTOR'],
-      ['stop --machine order --machine note --yes', 2, '--machine can only be given once'],
+      ['delete --yes', 2, 'either a machine and an id, or a filter'],
+      ['delete note --yes', 2, 'either a machine and an id, or a filter'],
+      ['delete note a --all --yes', 2, 'either a machine and an id, or a filter'],
+      ['delete --yes --id-prefix=', 2, '--id-prefix: expected'],
+      ['delete note a --data folder', 2, 'read-only'],
+      ['delete note missing', 1, 'SYNOD_NO_SUCH_ACTOR'],
+      ['delete --machine order --machine note --yes', 2, '--machine can only be given once'],
       ['show nte a', 2, 'synod: machine: expected'],
       ['send --all xstate.init', 2, 'event.type: expected'],
       [`show note missing --url ${inspector.url}api`, 1, '`synod actors list`'],
       ['list --attribute value=1', 2, '--attribute needs --machine'],
-      ['stop --yes --machine note --attribute value=', 2, '--attribute: expected name=value'],
+      ['delete --yes --machine note --attribute value=', 2, '--attribute: expected name=value'],
       ['list --machine order --attribute value=1', 2, 'no attributes function'],
       ['pause --status error', 2, '--status: expected'],
       ['pause --paused', 2, 'pause cannot be used with --paused'],
@@ -399,7 +399,7 @@ describe('synod actors --connect', () => {
       expect((await run('pause --all --yes')).stdout).to.equal('1 paused, 0 failed\n');
       expect((await run('send notes n set')).stdout).to.include('waits until it is resumed');
       expect((await run('resume notes n')).stdout).to.equal('notes n: resumed\n');
-      const misspelled = await run('stop --machine nte --yes');
+      const misspelled = await run('delete --machine nte --yes');
       expect(misspelled.status).to.equal(2);
       expect(misspelled.stderr).to.include('The machines that have actors are: notes\n');
       for (const line of ['show nte n', 'dead-letters --machine nte'])
@@ -427,12 +427,10 @@ describe('synod actors --connect', () => {
       dataDir: join(workplace.path, 'data'),
       replicate: { protocol: 'raft', node: 0, members },
     });
-    for (const command of ['delete', 'stop']) {
-      await system.start('note', { id: 'a', ...PATIENT });
-      expect((await runActors([command, 'note', 'a', '--connect', members[0]])).stdout).to.equal(
-        'note a: stopped\n',
-      );
-      expect((await system.count()).total).to.equal(0);
-    }
+    await system.start('note', { id: 'a', ...PATIENT });
+    expect((await runActors(['delete', 'note', 'a', '--connect', members[0]])).stdout).to.equal(
+      'note a: stopped\n',
+    );
+    expect((await system.count()).total).to.equal(0);
   });
 });

@@ -233,7 +233,7 @@ describe('the actor console, on a restarted system', () => {
     await (await system.start('note', { id: 'timed' })).getSnapshot();
     await go({ machine: 'note', id: 'timed' });
     await shows(region(page, 'History'), 'after 1 ms in right.new');
-    await system.get('note', 'timed').stop();
+    await system.get('note', 'timed').delete();
   });
 
   it('draws the handlers of the root, under the name of a machine that has no id', async () => {

@@ -222,11 +222,6 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     return this.host.start(this.host.removed);
   }
 
-  /** @deprecated Use {@link heal}. */
-  mend(): Promise<void> {
-    return this.heal();
-  }
-
   async work(): Promise<void> {
     const random = this.#random;
     this.#keys = Array.from({ length: random.integer(1, 4) }, (_, key) => `key-${key}`);

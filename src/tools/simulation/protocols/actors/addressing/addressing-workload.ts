@@ -54,7 +54,7 @@ export class AddressingWorkload extends OptionalWorkload<AddressingClient> {
     if (this.#areHelpersStopped) return;
     this.#areHelpersStopped = true;
     const started = this.#plans.filter(({ isThrowing }) => !isThrowing);
-    await Promise.all(started.map(({ id }) => this.client.get('helper', id).stop(NO_TIMEOUT)));
+    await Promise.all(started.map(({ id }) => this.client.get('helper', id).delete(NO_TIMEOUT)));
   }
 
   async #checkOnce(): Promise<void> {

@@ -154,7 +154,7 @@ export class GrowthWorkload extends OptionalWorkload<GrowthClient> {
     if (isDeleted) {
       const input = this.#nextSeed();
       oracle.start(input);
-      add(document.stop(NO_TIMEOUT));
+      add(document.delete(NO_TIMEOUT));
       add(client.start('document', { id: oracle.id, input, ...NO_TIMEOUT }));
       this.#count('deletedDocuments');
     }

@@ -142,14 +142,14 @@ export class TicketScript {
 
   async #giveUp(): Promise<false> {
     this.ending = this.#chance(0.5) ? 'error' : 'stopped';
-    if (this.ending === 'stopped') await Promise.all([this.#retry(false), this.#actor.stop(NO_TIMEOUT)]);
+    if (this.ending === 'stopped') await Promise.all([this.#retry(false), this.#actor.delete(NO_TIMEOUT)]);
     return false;
   }
 
   async #end(): Promise<void> {
     if (this.#chance(0.3)) return;
     this.ending = this.#chance(0.7) ? 'done' : 'stopped';
-    if (this.ending === 'stopped') await this.#actor.stop(NO_TIMEOUT);
+    if (this.ending === 'stopped') await this.#actor.delete(NO_TIMEOUT);
     else if (!(await this.#ask(this.#newTask('finish')))) this.ending = 'active';
   }
 

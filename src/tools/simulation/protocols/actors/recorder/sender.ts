@@ -39,7 +39,7 @@ export class Sender {
   }
 
   stop(actor: string, timeoutMs = NO_TIMEOUT): Promise<Call> {
-    return this.#call(actor, 'stop', () => this.reference(actor).stop({ timeoutMs }));
+    return this.#call(actor, 'stop', () => this.reference(actor).delete({ timeoutMs }));
   }
 
   getSnapshot(actor: string, timeoutMs = NO_TIMEOUT): Promise<Call> {

@@ -95,7 +95,7 @@ export class RetryWorkload extends OptionalWorkload<RetryClient> {
     const payer = await this.client.start('payer', { id, input, ...NO_TIMEOUT });
     if (interruption !== 'stop') return;
     await pause(this.clock, afterMs);
-    await payer.stop(NO_TIMEOUT);
+    await payer.delete(NO_TIMEOUT);
   }
 
   async #read(payment: Payment): Promise<void> {

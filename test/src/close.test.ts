@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { chatroom, createActorSystem, createCluster, openChatroom } from 'synod';
-import * as actors from 'synod/actors';
-import * as runtime from 'synod/runtime';
 import { createTestSystem } from 'synod/testing';
 import { createMachine } from 'xstate';
 import { codeOf } from '../errors.ts';
@@ -100,26 +98,3 @@ for (const close of ['close', Symbol.asyncDispose] as const) {
     }
   });
 }
-
-for (const method of ['delete', 'stop'] as const) {
-  describe(`actor.${method}()`, () => {
-    it('deletes the actor', async () => {
-      await using system = await createTestSystem({ machines });
-      const actor = await system.start('idle', { id: 'a' });
-      await actor[method]();
-      expect(await codeOf(actor.getSnapshot())).to.equal('SYNOD_NO_SUCH_ACTOR');
-    });
-  });
-}
-
-describe('synod/runtime', () => {
-  it('is the same module as synod/actors', () => {
-    expect(runtime.ThreadHost).to.be.a('function');
-    expect({ ...runtime }).to.deep.equal({ ...actors });
-  });
-
-  it('has the same types as synod/actors without the support for `exports`', () => {
-    const paths = MANIFEST.typesVersions['*'];
-    expect(paths.runtime).to.deep.equal(paths.actors);
-  });
-});
