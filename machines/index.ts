@@ -5,7 +5,6 @@
  * @module
  */
 
-export { shardMachine as shard } from './actor-system/shard/shard-machine.ts';
 export { eventualProgram } from './eventual/program.ts';
 export { replica as eventualReplica } from './eventual/replica/replica.ts';
 export { syncSender } from './eventual/replica/sync-sender.ts';
@@ -28,8 +27,6 @@ export { raftProgram } from './raft/program.ts';
 export { replica as raftReplica } from './raft/replica.ts';
 export { server as raftServer } from './raft/server.ts';
 export { RAFT_DEFAULTS, type RaftSettings } from './raft/settings.ts';
-export { lessor } from './replication/primary/leases/lessor.ts';
-export { primary } from './replication/primary/primary.ts';
 export { snapshotSender } from './replication/snapshots/snapshot-sender.ts';
 export {
   WATCHDOG_DEFAULTS,

@@ -73,7 +73,22 @@ export type {
   ReplicateMemberOptions,
   ReplicateOptions,
 } from './actor-system/backends/replicated/start-replicated.ts';
-export * from './actor-system/client/errors.ts';
+export {
+  ActorEndedError,
+  ActorFailedError,
+  CancelledError,
+  CannotRetryError,
+  type DataIssue,
+  DeadLetterError,
+  EventDroppedError,
+  EventsGoneError,
+  IdempotencyConflictError,
+  InvalidDataError,
+  MailboxFullError,
+  NoSuchActorError,
+  SimilarMachineError,
+  StateUnknownError,
+} from './actor-system/client/errors.ts';
 export type {
   ActorRequestOptions,
   ApplicationTransaction,
@@ -104,14 +119,50 @@ export type {
 export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
 export type { DeleteOptions } from './actor-system/operating/remove.ts';
 export { IndexNotReadyError } from './actor-system/operating/searches.ts';
-export type * from './actor-system/operating/types.ts';
+export type {
+  ActorCounts,
+  ActorDescription,
+  ActorFilter,
+  ActorOperations,
+  ActorSummary,
+  AttributeFilter,
+  AwaitedActor,
+  CancelCounts,
+  DeadLetter,
+  DeadLetterFilter,
+  FilterOf,
+  HistoryEntry,
+  InvocationDescription,
+  PauseAllOptions,
+  PauseCounts,
+  RecordedEvent,
+  ResumeCounts,
+  RetryActorOptions,
+  RetryAllOptions,
+  RetryCounts,
+  StepDescription,
+  TimelineStep,
+  TimerDescription,
+} from './actor-system/operating/types.ts';
 export type { QueueOperations, QueueReference } from './actor-system/queues/queue-reference.ts';
-export type * from './actor-system/queues/types.ts';
+export type {
+  EnqueueOptions,
+  Job,
+  JobFilter,
+  QueueDescription,
+  QueuedJob,
+} from './actor-system/queues/types.ts';
 export type { ActorReference } from './actor-system/references/actor-reference.ts';
 export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/references/event-types.ts';
 export { fromReference } from './actor-system/references/from-reference.ts';
 export type { ScheduleReference } from './actor-system/references/schedule-reference.ts';
-export type * from './actor-system/schedules/types.ts';
+export type {
+  ScheduleChanges,
+  ScheduleDefinition,
+  ScheduleDescription,
+  ScheduledRun,
+  ScheduleTimes,
+} from './actor-system/schedules/types.ts';
 export type { ActorSystem } from './actor-system/system/actor-system.ts';
 export type { ActorBackup, BackUpOptions, Backups } from './actor-system/system/back-up.ts';
 export type { CloseOptions } from './actor-system/system/closing.ts';
@@ -177,7 +228,35 @@ export type {
   TransactionClusterStatus,
   TransactionNodeStatus,
 } from './cluster/transactions/transaction-status.ts';
-export * from './errors.ts';
+export {
+  BadBackupError,
+  BadOptionError,
+  ClosedError,
+  DeferredBackupError,
+  DependencyError,
+  GivenUpError,
+  NodeDownError,
+  NoFollowerError,
+  NoLeaderError,
+  NoNewNodeError,
+  NoQuorumError,
+  OverloadedError,
+  RefusedError,
+  ResultForgottenError,
+  SessionExpiredError,
+  SilentApplicationError,
+  StaysDownError,
+  TextTooLargeError,
+  TimeoutError,
+  TransactionOpenError,
+  TransferFailedError,
+  type Unanswered,
+  UnknownOutcomeError,
+  UnknownTransactionError,
+  UnreachableError,
+  UnreadableTextError,
+  UnsupportedError,
+} from './errors.ts';
 export {
   connectActorSystem,
   connectCluster,

@@ -178,6 +178,14 @@ describe('architecture', () => {
     expect(unnamed).to.deep.equal([]);
   });
 
+  it('lists the exports of each entry point, so that no new name becomes public by accident', () => {
+    const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+    const entryPoints = Object.values<{ default?: string }>(exports).flatMap(
+      (entry) => entry.default?.replace(/^\.\/dist\/(.*)\.js$/, '$1.ts') ?? [],
+    );
+    expect(entryPoints.filter((file) => /^export (?:type )?\*/m.test(uncommented(file)))).to.deep.equal([]);
+  });
+
   it(`has no source folder with more than ${FILES_PER_FOLDER_MAX} files`, () => {
     const counts = new Map<string, number>();
     for (const folder of SOURCE_FOLDERS.flatMap(sourcesOf).map(posix.dirname))

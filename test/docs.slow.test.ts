@@ -6,13 +6,13 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect } from 'chai';
-import { FAULT_NAMES } from 'synod/simulation';
 import { freeAddress } from '../actors/hosts/processes/free-address.ts';
 import { EVENTUAL_DEFAULTS } from '../machines/eventual/settings.ts';
 import { PAXOS_DEFAULTS } from '../machines/paxos/settings.ts';
 import { RAFT_DEFAULTS } from '../machines/raft/settings.ts';
 import { TWO_PHASE_COMMIT_DEFAULTS } from '../machines/two-phase-commit/settings.ts';
 import { temporaryFolder } from '../src/support/temporary-folder.ts';
+import { FAULT_NAMES } from '../src/tools/simulation/faults/index.ts';
 import { unknownCommands } from './doc-commands.ts';
 import { brokenLinks, hasTarget, llmsText, pagesIn } from './doc-links.ts';
 import {

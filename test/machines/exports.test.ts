@@ -4,10 +4,7 @@ import { loadProgram, type ProgramContext } from '../../actors/core/program.ts';
 import { seededRandom } from '../../actors/core/world.ts';
 import { VirtualClock } from '../../actors/hosts/simulated/virtual-clock.ts';
 import { MemoryJournal } from '../../actors/storage/memory-journal.ts';
-import { shardProgram } from '../../machines/actor-system/backends/shard-program.ts';
 import * as machines from '../../machines/index.ts';
-import { lessor } from '../../machines/replication/primary/leases/lessor.ts';
-import { primary } from '../../machines/replication/primary/primary.ts';
 
 const nodes = ['0', '1', '2'];
 
@@ -47,10 +44,4 @@ describe('synod/machines', () => {
       }
     });
   }
-
-  it('exports the roles of actor systems', () => {
-    const services = { timeMs: () => 0, alarm: () => () => {}, inject: () => {}, workers: [{} as never] };
-    const { roles } = shardProgram({ ...contextOf('0'), ...services }, {} as never, {} as never);
-    expect(exported).to.include.members([...Object.values(roles), primary, lessor].map(signatureOf));
-  });
 });

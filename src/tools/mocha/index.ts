@@ -17,11 +17,11 @@ import { runPair, scenariosOf } from '../scenario/folder.ts';
 
 export type { TestbedOptions } from '../../cluster/testbed/testbed.ts';
 export type { HeardMessage } from './doubles/double.ts';
-export { ScriptedFollower, transactionsOf } from './doubles/scripted-follower.ts';
-export { type ScriptedGroup, ScriptedLeader } from './doubles/scripted-leader.ts';
+export type { ScriptedFollower } from './doubles/scripted-follower.ts';
+export type { ScriptedGroup, ScriptedLeader } from './doubles/scripted-leader.ts';
 export {
-  FollowerStage,
-  LeaderStage,
+  type FollowerStage,
+  type LeaderStage,
   type StageOptions,
   stageWithFollowers,
   stageWithLeader,

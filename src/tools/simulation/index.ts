@@ -12,24 +12,116 @@
 //                      │
 //                 SimulatedHost             actors/hosts/simulated/: virtual time, network, disks
 
-export * from '../../../actors/hosts/simulated/index.ts';
+export {
+  BadSimulationError,
+  type DiskName,
+  type DiskSettings,
+  type DropReason,
+  type EndReason,
+  type LifeEvent,
+  type NetworkSettings,
+  type Pace,
+  SimulatedHost,
+  type SimulatedHostOptions,
+  SimulationLimitError,
+  SimulationStuckError,
+  type TraceEvent,
+  type TraceRecord,
+} from '../../../actors/hosts/simulated/index.ts';
 export type { ExperimentRecord } from '../../traces/experiment-record.ts';
-export * from '../../traces/index.ts';
-export * from '../checks/index.ts';
+export {
+  BadTraceError,
+  type MermaidDrawing,
+  NotReplayableError,
+  type RunOutcome,
+  readTrace,
+  type Selection,
+  type SimulatedRun,
+  type ThreadRun,
+  type Trace,
+  TraceFailedError,
+  type TraceFileRecord,
+  type TraceHeader,
+  toChrome,
+  toMermaid,
+  toShiviz,
+} from '../../traces/index.ts';
+export {
+  type Anomaly,
+  BadHistoryError,
+  BadModelError,
+  type Call,
+  type CheckLimits,
+  type CustomModel,
+  type CycleAnomaly,
+  checkLinearizability,
+  checkSerializability,
+  checkSessions,
+  type DependencyKind,
+  type EndCall,
+  type Ending,
+  type Findings,
+  History,
+  type HistoryEvent,
+  HistoryRecorder,
+  type HistorySource,
+  type HistoryVerdict,
+  type LinearizabilityAnomaly,
+  type ModelCall,
+  type ModelOutcome,
+  type Operation,
+  type Outcome,
+  type Process,
+  type ReadOptions,
+  readHistory,
+  type SequentialModel,
+  type SerializabilityOptions,
+  type SessionAnomaly,
+  type SessionCheckOptions,
+  type SessionGuarantee,
+  type Value,
+  writeEdnLines,
+} from '../checks/index.ts';
 export { type ExploreProtocolOptions, exploreProtocol } from '../model-checker/explore-protocol.ts';
-export * from '../model-checker/index.ts';
+export {
+  type Asked,
+  type Claim,
+  type Explanation,
+  type Explored,
+  type ExploredPass,
+  type ExploreOptions,
+  exploreSmallWorld,
+  type FairEvents,
+  type MakeClaim,
+  type NamesByRole,
+  replaySmallWorld,
+  type SmallOperation,
+  type SmallProtocol,
+  type SmallProtocolName,
+  type SmallWorldSettings,
+  type WorldBounds,
+  type WorldEvent,
+} from '../model-checker/index.ts';
 export { type CheckProtocolOptions, checkProtocol } from './check-protocol.ts';
 export { type ExperimentOptions, type ExperimentResult, experiment } from './experiment.ts';
 export type { Fault } from './faults/fault.ts';
-export { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from './faults/index.ts';
+export type { FaultName, Strengths } from './faults/index.ts';
 export { type DefinedProtocol, defineProtocol } from './own-protocol/define-protocol.ts';
-export type * from './own-protocol/definition.ts';
+export type {
+  AnyMessage,
+  Assumptions,
+  ClientExchange,
+  ClientOperation,
+  ClusterState,
+  Invariants,
+  PendingMessage,
+  Predicates,
+  ProtocolDefinition,
+  RoleActor,
+  WorkloadClient,
+} from './own-protocol/definition.ts';
 export { BadProtocolError } from './own-protocol/mistakes.ts';
-export {
-  SIMULATED_PROTOCOL_NAMES,
-  SIMULATED_PROTOCOLS,
-  type SimulatedProtocolName,
-} from './protocols/index.ts';
+export { SIMULATED_PROTOCOLS, type SimulatedProtocolName } from './protocols/index.ts';
 export { type RecordOptions, recordExperiment } from './record.ts';
 export { type Divergence, type Replayed, type ReplayOptions, replay } from './replay.ts';
 export {
@@ -41,7 +133,5 @@ export {
   type SimulatedWorldOptions,
 } from './simulated-cluster.ts';
 export type { Failure, Verdict } from './swarm/examine.ts';
-export type { SwarmSettings } from './swarm/swarm.ts';
-export { type SwarmOptions, swarm } from './swarm/swarm.ts';
 export type { SimulatedProtocol, System, SystemOptions } from './system.ts';
 export { Violation } from './violation.ts';

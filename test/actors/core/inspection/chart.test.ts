@@ -1,7 +1,10 @@
 import { expect } from 'chai';
 import { type AnyStateMachine, type AnyStateNode, and, not, setup } from 'xstate';
 import { type ChartState, type ChartTransition, chartOf } from '../../../../actors/core/inspection/chart.ts';
+import { shardMachine as shard } from '../../../../machines/actor-system/shard/shard-machine.ts';
 import * as machines from '../../../../machines/index.ts';
+import { lessor } from '../../../../machines/replication/primary/leases/lessor.ts';
+import { primary } from '../../../../machines/replication/primary/primary.ts';
 
 const example = setup({
   types: { context: {} as { total: number } },
@@ -65,7 +68,7 @@ describe('chartOf', () => {
     expect(JSON.parse(JSON.stringify(chart))).to.deep.equal(chart);
   });
 
-  for (const [name, machine] of Object.entries(machines)) {
+  for (const [name, machine] of Object.entries({ ...machines, shard, lessor, primary })) {
     if (!isMachine(machine)) continue;
     it(`includes every state and transition of ${name}`, () => {
       const nodes = nodesOf(machine.root);

@@ -9,8 +9,11 @@ import {
   InspectionSender,
   inspectedActorOf,
 } from '../../../../machines/actor-system/messages/inspection-channel.ts';
+import { shardMachine as shard } from '../../../../machines/actor-system/shard/shard-machine.ts';
 import * as roles from '../../../../machines/index.ts';
 import { server } from '../../../../machines/raft/server.ts';
+import { lessor } from '../../../../machines/replication/primary/leases/lessor.ts';
+import { primary } from '../../../../machines/replication/primary/primary.ts';
 import { ObserverAdapter } from '../../../../src/actor-system/inspection/observer.ts';
 import { InspectionReceiver } from '../../../../src/actor-system/inspection/receiver.ts';
 import { catchWarnings } from '../../../printed-warnings.ts';
@@ -64,7 +67,13 @@ function nested(levels: number, parallelAt: number): object {
 }
 
 describe('a chart that passes through the serializer of @statelyai/inspect', () => {
-  for (const role of new Set<AnyStateMachine>([server, ...Object.values<unknown>(roles).filter(isMachine)]))
+  for (const role of new Set<AnyStateMachine>([
+    server,
+    shard,
+    lessor,
+    primary,
+    ...Object.values<unknown>(roles).filter(isMachine),
+  ]))
     it(`has all states and transitions of ${role.id}`, async () => {
       const chart = chartOf(role);
       const rebuilt = chartOf((await received(chart)).machine);

@@ -1,5 +1,7 @@
 import { expect } from 'chai';
-import { type FollowerStage, stageWithFollowers, stageWithLeader, transactionsOf } from 'synod/mocha';
+import { stageWithFollowers, stageWithLeader } from 'synod/mocha';
+import { transactionsOf } from '../../../../src/tools/mocha/doubles/scripted-follower.ts';
+import type { FollowerStage } from '../../../../src/tools/mocha/doubles/stage.ts';
 import { isLong } from '../../../long.ts';
 
 const WRITE_A = { writes: [['a', '1']] } as const;
