@@ -52,7 +52,6 @@ export const program: LoadProgram = async (world, options) => {
   const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
   const programs = await programsOf(
     applications,
-    () => nodes,
     { leaderRole: 'leader', electionTimeoutMs: settings.electionTimeoutMs },
     state,
     world,

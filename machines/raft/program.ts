@@ -73,7 +73,6 @@ export const program: LoadProgram = async (world, options) => {
   const current = (): readonly string[] => members()?.members ?? nodes;
   const programs = await programsOf(
     applications,
-    current,
     { leaderRole: 'server', electionTimeoutMs: settings.electionTimeoutMs },
     state,
     world,

@@ -7,7 +7,7 @@ import type { SnapshotChunk, SnapshotCursor } from './snapshots/snapshot.ts';
 export type Propose = { readonly type: 'propose'; readonly chunk: Uint8Array; readonly client: Address };
 /** Announces the current leader, if known. */
 export type Leadership = { readonly type: 'leadership'; readonly leader: string | undefined };
-/** The host is closing, or its release is too old. The role that orders commands must give up leadership, and never seek it again. */
+/** The host is closing. The role that orders commands must give up leadership, and never seek it again. */
 export type Resign = { readonly type: 'resign' };
 /**
  * Asks the leader for the read index: the log index that must be applied before a new read is answered. The

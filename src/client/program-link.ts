@@ -3,9 +3,9 @@ import { packFrames } from '../../actors/encoding/codec.ts';
 import type { SynodError } from '../../actors/support/errors.ts';
 import type {
   FromProgram,
+  ProgramPing,
   RunLost,
   ToProgram,
-  VersionRequest,
 } from '../../machines/replication/primary/messages.ts';
 import { HOSTED } from '../../machines/replication/primary/messages.ts';
 import { programRoleOf } from '../../machines/replication/primary/replicated-program.ts';
@@ -84,7 +84,7 @@ export class ProgramLink implements GatewayUser {
   receive(message: Message, node: string): void {
     if (message.type === 'runsElsewhere' && node === this.#node) this.#disconnect();
     if (message.type === 'runLost' && (message as RunLost).run === this.#run) this.#forgetRun();
-    if (message.type === 'versionReport') this.#noteResponse(node);
+    if (message.type === 'programPong') this.#noteResponse(node);
     if (message.type !== 'fromProgram') return;
     const { run, envelopes } = message as FromProgram;
     // Ignore a late message from a previous run.
@@ -162,7 +162,7 @@ export class ProgramLink implements GatewayUser {
   #probe(node: string): void {
     if (this.#responded.has(node))
       this.#post(node, { type: 'toProgram', run: this.#run, frame: NO_FRAME, isRead: false });
-    else this.#post(node, { type: 'versionRequest' });
+    else this.#post(node, { type: 'programPing' });
   }
 
   #send(envelopes: readonly Envelope[]): void {
@@ -180,7 +180,7 @@ export class ProgramLink implements GatewayUser {
     }
   }
 
-  #post(node: string, message: ToProgram | VersionRequest): void {
+  #post(node: string, message: ToProgram | ProgramPing): void {
     const { name, application } = this.#options;
     if (!this.#isWaiting) this.#backoff.reset(this.#cluster.clock.now());
     this.#isWaiting = true;

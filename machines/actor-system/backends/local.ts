@@ -55,7 +55,6 @@ export const program: LoadProgram = async (context, options) => {
     hasSuccessor: false,
     arrivals: new Arrivals(context.timeMs!, arrivalMemory),
     mayHaveUnindexedRuns: false,
-    supports: () => true,
     fitsKey: (key) => fitsJournal(key, false),
     probation: locks && { locks, mayFollowDeath: !locks.hasRunBefore },
     snapshot: isDurable ? () => context.journal.snapshot() : undefined,

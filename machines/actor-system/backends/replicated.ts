@@ -11,7 +11,6 @@ import type { ActorKey } from '../messages/addresses.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import { REPLY } from '../messages/client-messages.ts';
 import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
-import { FEATURE_LEVEL } from '../messages/features.ts';
 import type { Encoded } from '../messages/format.ts';
 import { type ActorSettings, actorSettings } from '../settings.ts';
 import type { ShardBackend } from '../shard/backend.ts';
@@ -39,7 +38,7 @@ export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'mod
   readonly settings: ReplicatedSettings;
 }
 
-const BACKEND: Omit<ShardBackend, 'supports'> = {
+const BACKEND: ShardBackend = {
   isDurable: true,
   hasSuccessor: true,
   mayHaveUnindexedRuns: true,
@@ -77,14 +76,13 @@ export function replicatedActors({
         ? undefined
         : { version: FRAME_VERSION, stopFrame: (epoch) => packTasks({ kind: 'stop', epoch }) },
     graceMs: settings.closeGraceMs,
-    journalVersion: FEATURE_LEVEL,
-    program(context, isUpgraded) {
+    program(context) {
       // The crashes of a test system are not deaths, and its calls must take no time.
       const probation =
         resultsWaitMs === 0
           ? undefined
           : { locks: new TrialLocks(trialMemory(1), 0), mayFollowDeath: true, processId: context.processId };
-      return shardProgram(context, settings, { ...BACKEND, supports: isUpgraded, probation });
+      return shardProgram(context, settings, { ...BACKEND, probation });
     },
     query([, actor]: ActorQuery, journal): Encoded<Reply> {
       const record = BACKEND.fitsKey(actor) ? new ActorRecords(journal).actor(actor)?.record : undefined;

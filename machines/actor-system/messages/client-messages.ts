@@ -75,6 +75,7 @@ export type Rejection =
   | 'tooLong'
   | 'forgotten'
   | 'unhandled'
+  | 'unknownKind'
   | KeyRejection
   | RetryRejection;
 
@@ -82,7 +83,7 @@ export type Rejection =
  * The reason why a call with an idempotency key was rejected. `notRequested` means that a request has the key of an event
  * that could not be replied to. `keyExpired` is like `forgotten`.
  */
-type KeyRejection = 'conflict' | 'notRequested' | 'notUpgraded' | 'keysFull' | 'keyExpired';
+type KeyRejection = 'conflict' | 'notRequested' | 'keysFull' | 'keyExpired';
 
 /**
  * The reason why an actor cannot be resumed. `noSnapshot` and `noInput` concern an actor that failed while it

@@ -1,7 +1,6 @@
 /*
- * Each process announces a feature level: on PostgreSQL in its id or that of its release, and in a cluster on request.
- * PostgreSQL has no handshake, so there the level does the work of the wire version: a schema rejects a process whose
- * level is below the schema's version.
+ * On PostgreSQL, each process announces a feature level, in its id or that of its release. PostgreSQL has no handshake, so the
+ * level does the work of the wire version: a schema rejects a process whose level is below the schema's version.
  */
 
 /** The level that this release announces. */

@@ -56,8 +56,8 @@ export type SearchState =
       readonly unindexedId?: string | undefined;
     }
   | { readonly kind: 'noFunction' }
-  /** The shard is computing attributes, or loading actors after a deploy. A leader of 0.4.0 also waits for the levels of its members. */
-  | { readonly kind: 'indexing' | 'reloading' | 'upgrading' };
+  /** The shard is computing attributes, or loading actors after a deploy. */
+  | { readonly kind: 'indexing' | 'reloading' };
 
 export interface HistoryPage {
   readonly steps: readonly Step[];

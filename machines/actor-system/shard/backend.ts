@@ -137,11 +137,6 @@ export interface ShardBackend {
    * a gap in the run numbers, the shard then compares the index with all its actors.
    */
   readonly mayHaveUnindexedRuns: boolean;
-  /**
-   * Returns whether every process that may own this shard has announced a feature level, or undefined if that depends on one
-   * that has not responded yet.
-   */
-  readonly supports: (level: number) => boolean | undefined;
   /** Returns whether the journal can store the records of an actor with this key. */
   readonly fitsKey: (key: ActorKey) => boolean;
   /** Takes a snapshot of the journal for a backup. Undefined if the backend makes its backups without the shard. */

@@ -81,15 +81,9 @@ export interface Application<Operation = unknown, Result = unknown, Query = unkn
   query(query: Query, state: ReadableState): Answer;
   /**
    * Creates a program that runs only on the leader, and uses the application's data as its journal. Set by
-   * `fromMachine`. `isUpgraded` returns whether all members read a version of the journal, by default
-   * {@link journalVersion}, or undefined if that depends on a member that has not responded.
+   * `fromMachine`.
    */
-  readonly program?: (
-    context: ProgramContext,
-    isUpgraded: (version?: number) => boolean | undefined,
-  ) => Program;
-  /** The latest version of the program's journal that this code reads, up to 255. Defaults to 0. */
-  readonly journalVersion?: number;
+  readonly program?: (context: ProgramContext) => Program;
   /** The workers that every node starts for the program, so that they are ready when the node becomes the leader. */
   readonly workers?: readonly WorkerReference[];
   /** If set, the program uses the workers of all members, and not only those of the leader. */

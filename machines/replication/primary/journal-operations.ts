@@ -10,7 +10,7 @@ import { isRecordKey, journalKeyOf, recordKeyOf } from './record-keys.ts';
  *
  *   run              the current run number, and how many parts of its next transaction are staged
  *   part NUMBER      a staged part
- *   version          the version of the journal that all members read; see `upgrade-check.ts`
+ *   version          unused; older journals have it
  *   format           the format that the data folder of each replica must have, if the program has raised it
  *   (record keys)    the records of the journal
  */

@@ -39,8 +39,6 @@ export type RunLost = { readonly type: 'runLost'; readonly run: number };
  */
 export type RunsElsewhere = { readonly type: 'runsElsewhere' };
 
-/** Sent by the leader or a client to the role that runs the program on a member. Releases up to data format 7 ignore it. */
-export type VersionRequest = { readonly type: 'versionRequest' };
-
-/** The latest version of the program's journal that a member reads. */
-export type VersionReport = { readonly type: 'versionReport'; readonly version: number };
+/** Asks whether a node has the program's role. A node without the application does not respond. */
+export type ProgramPing = { readonly type: 'programPing' };
+export type ProgramPong = { readonly type: 'programPong' };

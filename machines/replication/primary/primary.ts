@@ -6,7 +6,7 @@ import type { Leadership, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
 import { endOfLease } from './leases/lease-stream.ts';
 import { type LeaseMessage, RENEW_MS, type WorkerOffered } from './leases/messages.ts';
-import type { RunsElsewhere, ToProgram, VersionReport, VersionRequest } from './messages.ts';
+import type { ProgramPing, ProgramPong, RunsElsewhere, ToProgram } from './messages.ts';
 import { ProgramRun, type ProgramRunOptions } from './program-run.ts';
 
 interface PrimaryContext {
@@ -31,8 +31,7 @@ interface Arguments {
     | Reply
     | ReadConfirmed
     | ToProgram
-    | VersionRequest
-    | VersionReport
+    | ProgramPing
     | WorkerOffered
     | LeaseMessage
     | Wake
@@ -60,19 +59,14 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
     isOver: ({ context }: OnlyContext) => context.run?.isOver === true,
     isUnanswered: ({ context }: OnlyContext) => context.run?.isAnswered === false,
     isAnswered: ({ context }: OnlyContext) => context.run?.isAnswered === true,
-    checksVersions: ({ context }: OnlyContext) =>
-      context.run?.hasBegun === true && context.options.journalVersion > 0,
     hasLeases: ({ context }: OnlyContext) => context.run?.hasLeases === true,
   },
   actions: {
     denyLease: ({ event }: Arguments): Effect[] =>
       'epoch' in event ? [endOfLease(event.from, event.epoch)] : [],
 
-    reportVersion: ({ context, event }: Arguments): Effect[] => [
-      sendEarly<VersionReport>(event.from, {
-        type: 'versionReport',
-        version: context.options.journalVersion,
-      }),
+    answerPing: ({ event }: Arguments): Effect[] => [
+      sendEarly<ProgramPong>(event.from, { type: 'programPong' }),
     ],
 
     sendAway({ context, event }: Arguments): Effect[] {
@@ -107,8 +101,6 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
         case 'leaseData':
         case 'leaseEnded':
           return run.duringTurn(() => run.receiveFromWorker(event));
-        case 'versionReport':
-          return run.duringTurn(() => run.noteVersion(event));
         case 'wake':
           return run.work();
         default:
@@ -116,7 +108,6 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
       }
     },
 
-    askVersions: ({ context }: OnlyContext): Effect[] => context.run!.askVersions(),
     checkLeases: ({ context }: OnlyContext): Effect[] => context.run!.checkLeases(),
     sendAgain: ({ context }: OnlyContext): Effect[] => context.run!.sendAgain(),
     retry: ({ context }: OnlyContext): Effect[] => context.run!.retry(),
@@ -135,7 +126,7 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
   id: 'primary',
   context: ({ input }) => ({ options: input, run: undefined, clients: new Set(), lastToken: 0 }),
   initial: 'waiting',
-  on: { versionRequest: { actions: 'reportVersion' } },
+  on: { programPing: { actions: 'answerPing' } },
   states: {
     /** Another node is the leader, or no leader is known. */
     waiting: {
@@ -159,18 +150,6 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
              */
             beginning: { always: { guard: 'hasBegun', target: 'running' } },
             running: { entry: 'start' },
-          },
-        },
-        members: {
-          initial: 'unasked',
-          states: {
-            unasked: { always: { guard: 'checksVersions', target: 'asking' } },
-            /** A member may run a release that cannot read this version of the program's journal. */
-            asking: {
-              entry: 'askVersions',
-              after: { retryMs: { target: 'asking', reenter: true } },
-              on: { versionReport: { actions: 'handle' } },
-            },
           },
         },
         workers: {

@@ -11,7 +11,7 @@ import type { NodeWorker } from '../../../actors/core/worker.ts';
 import { unpackFrame } from '../../../actors/encoding/codec.ts';
 import { HostedNode } from '../../../actors/hosts/hosted/hosted-node.ts';
 import { sizeMark } from '../../shared/limits.ts';
-import type { Application } from '../application/application.ts';
+import type { Application, ReadableState } from '../application/application.ts';
 import type { ConfirmRead, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
 import { newOpenChunk } from '../sessions/command.ts';
@@ -26,13 +26,14 @@ import {
 } from './journal-operations.ts';
 import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
 import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
-import { type FromProgram, HOSTED, type RunLost, type ToProgram, type VersionReport } from './messages.ts';
+import { type FromProgram, HOSTED, type RunLost, type ToProgram } from './messages.ts';
 import { Proposals } from './proposals.ts';
-import { UpgradeCheck, type UpgradeCheckOptions } from './upgrade-check.ts';
 
 /** What the hosting node provides to a program. */
-export interface ProgramRunOptions extends UpgradeCheckOptions {
+export interface ProgramRunOptions {
   readonly node: string;
+  /** The role that runs the program, which has this name on every member. */
+  readonly role: string;
   /** The role that confirms reads. */
   readonly leaderRole: string;
   /** The name of the application whose state holds the program's journal. */
@@ -41,6 +42,8 @@ export interface ProgramRunOptions extends UpgradeCheckOptions {
   readonly workers: readonly NodeWorker[];
   /** Set if the program leases the workers of all members. */
   readonly leases?: LeaseSettings | undefined;
+  /** Returns the application's state on this node. */
+  readonly state: () => ReadableState;
   /** Returns a number that changes whenever the application's state does. */
   readonly version: () => number;
   /** Returns whether the state lacks deferred operations, and so may be older than it was. */
@@ -70,7 +73,6 @@ export class ProgramRun {
   /** The run number, or undefined until the run has begun. */
   #run: number | undefined;
   #hosted: HostedNode | undefined;
-  #upgrade: UpgradeCheck | undefined;
   /** The program's pending messages and warnings. */
   #effects: Effect[] = [];
   #failure: { readonly error: unknown } | undefined;
@@ -108,7 +110,6 @@ export class ProgramRun {
           return;
         }
         this.#run = run;
-        this.#upgrade = new UpgradeCheck(options);
       }),
     );
   }
@@ -141,10 +142,7 @@ export class ProgramRun {
       nodes: [HOSTED],
       on: node,
       run,
-      program: (context) =>
-        program({ ...context, raiseFormat: (format) => this.#raiseFormat(format) }, (version) =>
-          this.#upgrade!.isUpgraded(version),
-        ),
+      program: (context) => program({ ...context, raiseFormat: (format) => this.#raiseFormat(format) }),
       services,
       workers,
       workerPool: this.#leased?.poolOf(run),
@@ -199,16 +197,6 @@ export class ProgramRun {
 
   receiveFromWorker(message: Received<WorkerOffered | LeaseMessage>): Effect[] {
     this.#leased?.receive(message);
-    return this.#takeEffects();
-  }
-
-  askVersions(): Effect[] {
-    return this.#upgrade!.ask();
-  }
-
-  noteVersion(report: Received<VersionReport>): Effect[] {
-    const operation = this.#upgrade!.receive(report, this.#run!);
-    if (operation !== undefined) this.#commit([operation], () => {});
     return this.#takeEffects();
   }
 

@@ -14,11 +14,11 @@ import type { ProgramRunOptions } from './program-run.ts';
 const LEASE = { electionTimeouts: 4, msMin: 2000 };
 
 /** The messages that the roles of a program repeat even while the cluster is idle. */
-export const PROGRAM_KEEP_ALIVES = ['leaseHeartbeat', 'versionRequest', 'versionReport'];
+export const PROGRAM_KEEP_ALIVES = ['leaseHeartbeat'];
 
 /** A program that survives the loss of its node. */
 export interface ReplicatedProgram<Query, Answer>
-  extends Pick<Application, 'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs' | 'journalVersion'> {
+  extends Pick<Application, 'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs'> {
   /** Creates the program, which runs only on the leader. Its journal is replicated. */
   readonly program: NonNullable<Application['program']>;
   /** Answers a query from the program's journal. Can run on any node. */
@@ -56,7 +56,6 @@ interface Elections extends Pick<ProgramRunOptions, 'leaderRole'> {
  */
 export async function programsOf(
   applications: readonly Application[],
-  members: ProgramRunOptions['members'],
   { leaderRole, electionTimeoutMs }: Elections,
   state: ReplicatedState,
   { node, clock, random, timeMs, alarm, inject, tracer, processId, startWorker }: ProgramContext,
@@ -72,13 +71,7 @@ export async function programsOf(
   const leaseMs = Math.max(LEASE.msMin, LEASE.electionTimeouts * electionTimeoutMs);
   const inputs = await Promise.all(
     withPrograms.map(
-      async ({
-        name,
-        program,
-        workers: references = [],
-        sharedWorkers,
-        journalVersion = 0,
-      }): Promise<ProgramRunOptions> => {
+      async ({ name, program, workers: references = [], sharedWorkers }): Promise<ProgramRunOptions> => {
         const role = programRoleOf(name);
         const runs = (hosted: HostedNode | undefined) => {
           if (hosted === undefined) running.delete(role);
@@ -88,7 +81,6 @@ export async function programsOf(
         const workers = await Promise.all(references.map(startWorker));
         const data = {
           application: name,
-          journalVersion,
           state: () => state.reader(name),
           version: () => state.version(name),
           isReplaying: () => state.isReplaying,
@@ -96,7 +88,6 @@ export async function programsOf(
         const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
         return {
           node,
-          members,
           role,
           leaderRole,
           ...data,

@@ -71,10 +71,10 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'conflict':
     case 'notRequested':
       return new IdempotencyConflictError(actor, rejection === 'notRequested');
-    case 'notUpgraded':
+    case 'unknownKind':
       return new SynodError(
         'SYNOD_UNSUPPORTED',
-        `${describeOperation(operation)} was rejected, because a member runs a release of Synod without it, or has never reported its release. Upgrade and start all members, and repeat the call`,
+        `${describeOperation(operation)} was rejected, because its shard does not know that kind of operation. Run the same release of Synod in all processes`,
       );
     case 'keysFull':
       return new SynodError(

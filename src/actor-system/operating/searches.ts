@@ -12,7 +12,6 @@ const CAUSES = {
   indexing:
     'the actors are being reindexed after a deploy. Try again later, or raise timeoutMs. A stopped system must run to finish this',
   reloading: 'the actors are being reloaded after a start or a deploy. Try again later, or raise timeoutMs',
-  upgrading: 'a member has not reported its release to the leader yet. Start all members',
   mixed:
     'a deploy is changing the attributes function, or the version or migration of its machine. Try again when all processes run the same code, or raise timeoutMs',
 };

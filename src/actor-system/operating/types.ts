@@ -375,8 +375,6 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
   /**
    * Calls `cancel` on each active actor that matches a filter. If the call is interrupted, it is safe to repeat it.
    *
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot cancel actors.
-   *
    * @example
    * const { cancelled } = await system.cancel({ machine: 'order', matches: 'charging' });
    */
@@ -385,8 +383,6 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
   /**
    * Calls `pause` on each active actor that matches a filter and is not paused yet. Actors that start later are not
    * paused. If the call is interrupted, it is safe to repeat it.
-   *
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot pause actors.
    *
    * @example
    * const { paused } = await system.pause({ machine: 'order', matches: 'charging' });

@@ -419,7 +419,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws UnhandledRequestError if the actor is a statechart that has no transition for the event.
    * @throws NoSuchActorError if the actor does not exist, unless `transaction` is set.
    * @throws ActorFailedError if the actor has failed permanently.
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot cancel actors.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be cancelled.
    *
    * @example
@@ -454,7 +453,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * idempotency keys keep only their hashes, so a repeated `send` still has no effect. Resolves when no record holds the
    * actor's data, or with `transaction` when the operation is written. It is always safe to repeat.
    *
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot erase actors.
    * @throws TimeoutError if there is no response within `timeoutMs`. An erasure that has begun still completes.
    *
    * @example
@@ -522,7 +520,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws NoSuchActorError if the actor does not exist.
    * @throws ActorEndedError if the actor has reached a final state.
    * @throws ActorFailedError if the actor has failed permanently.
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot pause actors.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be paused.
    *
    * @example

@@ -62,8 +62,8 @@ const LOG_ROUTINE = [
   'leaderStatus',
   'follow',
   'followed',
-  'versionRequest',
-  'versionReport',
+  'programPing',
+  'programPong',
 ];
 const TRANSACTION_ROLES = ['leader', 'follower'];
 const TRANSACTION_ROUTINE = ['status', 'coordinatorStatus', 'participantStatus', 'open', 'opened', 'END'];

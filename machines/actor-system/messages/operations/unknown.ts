@@ -1,6 +1,6 @@
 import { type Addressed, BARE, type Definition } from './definition.ts';
 
-/** Stands for an operation of a later release. */
+/** Stands for an operation whose kind is not defined, such as one in a mailbox that was rewritten after a rollback. */
 export interface UnknownOperation extends Addressed {
   readonly kind: 'unknown';
 }

@@ -185,8 +185,6 @@ export class Senders {
     }
     const { run, first, acknowledged, from } = message;
     const operations = message.operations.map(OPERATION.decode);
-    // The sender repeats them until a release that knows them owns this shard.
-    if (operations.some(({ kind }) => kind === 'unknown')) return;
     let peer = this.#peers.get(nodeOf(from));
     if (peer === undefined || run < peer.run) return;
     if (run > peer.run) {

@@ -28,7 +28,6 @@ export interface ShardRunOptions
   readonly readInbox: () => void;
   readonly convertRows: ConvertRows | undefined;
   readonly probation: NonNullable<ShardBackend['probation']>;
-  readonly supports: ShardBackend['supports'];
   readonly leavesToSuccessor: (machine: string) => boolean;
   readonly countShardsHere: () => number;
   readonly arrivals: Arrivals;
@@ -64,7 +63,6 @@ export class ShardRun {
     readInbox,
     convertRows,
     probation,
-    supports,
     leavesToSuccessor,
     countShardsHere,
     arrivals,
@@ -99,7 +97,6 @@ export class ShardRun {
         isDurable: true,
         hasSuccessor: true,
         mayHaveUnindexedRuns: false,
-        supports,
         fitsKey: (key) => fitsJournal(key, false),
         startMs: run,
         noun: 'shard',

@@ -261,7 +261,7 @@ describe('calls with an idempotency key', () => {
     expect(await lose('expired', KEYS_MS)).to.equal('SYNOD_RESULT_FORGOTTEN');
   });
 
-  it('are rejected in the same way as an operation of a later release, which blocks no other call', async () => {
+  it('are rejected in the same way as an operation of an unknown kind, which blocks no other call', async () => {
     await using test = await withDesk();
     const { world, desk } = test;
     world.drops = ({ message }) => {

@@ -12,7 +12,6 @@ export const program: LoadProgram = async (context, options) => {
     isDurable,
     hasSuccessor: false,
     mayHaveUnindexedRuns: false,
-    supports: () => true,
     fitsKey: () => true,
     startMs: Math.floor(context.timeMs!()),
   });

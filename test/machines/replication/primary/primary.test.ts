@@ -57,8 +57,6 @@ class PrimaryDriver {
       leaderRole: 'server',
       application: 'journal',
       program,
-      journalVersion: 0,
-      members: () => ['0'],
       workers: [],
       state: () => this.store.reader,
       version: () => this.store.records.changedBytes,

@@ -10,11 +10,6 @@ export function releaseIdOf(code: string): string {
 /** Returns the id of a member that runs no actors. It has no release with which to announce its level. */
 export const clientIdOf: (unique: string) => string = releaseIdOf;
 
-/** Returns the highest feature level that all members have. */
-export function commonLevelOf({ members }: View): number {
-  return Math.min(FEATURE_LEVEL, ...members.map(levelOf));
-}
-
 function levelOf({ id, release }: MemberRow): number {
   return Number((release ?? id).split('.')[1] ?? 0);
 }

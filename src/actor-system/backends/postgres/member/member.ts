@@ -22,7 +22,7 @@ import { Departure } from '../../fleet/handover/departure.ts';
 import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
 import { Fitness } from '../../fleet/leases/fitness.ts';
 import { Lease, type LeaseHolder } from '../../fleet/leases/lease.ts';
-import { commonLevelOf, isOldWorker, receiversOf } from '../../fleet/leases/plan.ts';
+import { isOldWorker, receiversOf } from '../../fleet/leases/plan.ts';
 import { LoanExecutors } from '../../fleet/lending/loan-executors.ts';
 import { PeerProfiles } from '../../fleet/lending/peer-profiles.ts';
 import type { FromShardFrame, MemberState, ToShardFrame } from '../../fleet/link-messages.ts';
@@ -272,7 +272,6 @@ export class Member implements LeaseHolder {
       },
       readInbox: () => this.#exchange.readInbox(shard),
       convertRows: this.#options.convertRows,
-      supports: (level) => commonLevelOf(this.#view) >= level,
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
       countShardsHere: () => runs.size,
       arrivals: this.#arrivals,

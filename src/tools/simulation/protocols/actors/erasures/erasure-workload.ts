@@ -43,12 +43,7 @@ export class ErasureWorkload extends OptionalWorkload<ErasureClient> {
       calls.push(call.catch(() => {}));
       await wait();
     }
-    // A new cluster rejects an erasure until each member has reported its release.
-    while (
-      !(await actor
-        .erase(NO_TIMEOUT)
-        .then(() => true, ignoring('SYNOD_UNSUPPORTED', 'SYNOD_RESULT_FORGOTTEN')))
-    )
+    while (!(await actor.erase(NO_TIMEOUT).then(() => true, ignoring('SYNOD_RESULT_FORGOTTEN'))))
       await pause(clock, PAUSE_MS_MAX);
     this.#erased.push(marker);
     // A replica may apply the erasure later.

@@ -119,8 +119,7 @@ export class KeyWorkload extends OptionalWorkload<KeyClient> {
       } catch (error) {
         if (typeof error === 'number') return error;
         if (callError(error).code === 'SYNOD_IDEMPOTENCY_CONFLICT') return 'conflict';
-        // A new cluster rejects requests until each member has reported its release.
-        ignoring('SYNOD_TIMEOUT', 'SYNOD_RESULT_FORGOTTEN', 'SYNOD_UNSUPPORTED')(error);
+        ignoring('SYNOD_TIMEOUT', 'SYNOD_RESULT_FORGOTTEN')(error);
         await pause(this.clock, this.random.next() * 400);
       }
     }

@@ -66,12 +66,12 @@ export class LeaseWatch implements ProbeEnvironment {
   readonly instrument: Instrument = ({ node, inputs }) => {
     const role = programRoleOf(ACTORS);
     const options: ProgramRunOptions = Reflect.get(inputs, role);
-    const program: ProgramRunOptions['program'] = (context, isUpgraded) => {
+    const program: ProgramRunOptions['program'] = (context) => {
       const shardRun: ShardRun = { node, isRunning: true, committed: new Map() };
       this.shardRun = shardRun;
       this.#watchCommits(context.journal, shardRun);
       const workerPool = this.#watched(context.workerPool!, shardRun);
-      const shard = options.program({ ...context, workerPool }, isUpgraded);
+      const shard = options.program({ ...context, workerPool });
       const stop = (): void => {
         shardRun.isRunning = false;
         // Every lease ends with its run, even if no other leader has been elected yet.
