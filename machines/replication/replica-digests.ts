@@ -9,14 +9,9 @@ import type { DigestTotals } from './state-records.ts';
 export interface ChangeReport {
   /** The last slot that the replica has applied. */
   readonly index: number;
-  /** The previous release compares the sampled digests in this list. It is sent empty, and ignored on arrival. */
-  readonly applications: readonly unknown[];
-  /** Absent from the reports of the previous release. */
-  readonly digests?: {
-    /** The totals cover the slots after this index. */
-    readonly since: number;
-    readonly totals: readonly (readonly [application: string, version: string | undefined, total: number])[];
-  };
+  /** The totals cover the slots after this index. */
+  readonly since: number;
+  readonly totals: readonly (readonly [application: string, version: string | undefined, total: number])[];
 }
 
 /** A divergence: two replicas applied the same operations but ended up with different data. */
@@ -53,7 +48,7 @@ export class ReplicaDigests {
     this.#isReplaying = isReplaying;
   }
 
-  /** Continues from a stored state. A state from the previous release has no totals, so they begin at `applied`. */
+  /** Continues from a stored state. If its header has no totals, they begin at `applied`. */
   start(applied: number, { since, totals }: DigestTotals = { since: applied, totals: [] }): void {
     this.#since = since;
     this.#loaded = applied;
@@ -88,7 +83,7 @@ export class ReplicaDigests {
     const totals = this.#applications.map(
       ({ name, version }) => [name, version, this.of(name).totalAt(index)] as const,
     );
-    return { index, applications: [], digests: { since: this.#since, totals } };
+    return { index, since: this.#since, totals };
   }
 
   /** The divergences detected since this replica started. */
@@ -100,13 +95,13 @@ export class ReplicaDigests {
    * Compares another node's report with the local totals. Returns an error for each diverged application,
    * once per application and node.
    */
-  compare(node: string, other: string, { index, digests }: ChangeReport): ReplicasDifferError[] {
-    if (digests === undefined || !this.#isKept(index) || this.#isReplaying()) return [];
-    return digests.totals.flatMap(([application, otherVersion, total]) => {
+  compare(node: string, other: string, { index, since, totals }: ChangeReport): ReplicasDifferError[] {
+    if (!this.#isKept(index) || this.#isReplaying()) return [];
+    return totals.flatMap(([application, otherVersion, total]) => {
       const digest = this.#digests.get(application);
       if (digest === undefined) return [];
       const offset = (digest.totalAt(index) - total) >>> 0;
-      if (offset === this.#expectedOffset(other, application, digests.since, offset)) return [];
+      if (offset === this.#expectedOffset(other, application, since, offset)) return [];
       if (this.#differences.some((known) => known.application === application && known.nodes[1] === other))
         return [];
       this.#differences.push({ application, nodes: [node, other], index });

@@ -3,8 +3,8 @@ import type { Batch } from './sessions/batch.ts';
 import type { ReplicaSettings } from './settings.ts';
 
 /**
- * Returns the slot up to which a starting node passes no log to a lagging node, or 0. Release 0.4.0 left the operations
- * that it rejected in the log. A new node would defer or apply such an operation, so it must get a snapshot instead.
+ * Returns the slot up to which a starting node passes no log to a lagging node, or 0. An older log may hold operations that
+ * were rejected for lack of their application. Another node would defer or apply them, so it must get a snapshot instead.
  * @param log The slots that the node has kept.
  */
 export function lastUnretainedSlot(
@@ -14,8 +14,6 @@ export function lastUnretainedSlot(
 ): number {
   // A node that starts empty receives the slots to discard only later.
   let last = Math.max(0, ...Object.values(discardDeferredUntil));
-  // A node with release 0.4.0 cannot install a snapshot with deferred operations.
-  if (state.deferred.length > 0 && !state.isReplaying) return last;
   for (const { slot, batch } of log)
     if (slot > last && slot <= state.applied && batch.some((chunk) => state.known.hasOthers(chunk)))
       last = slot;

@@ -69,7 +69,7 @@ export class Reshard {
   add(source: number, records: Iterable<StoredRecord>): ShardWrites {
     for (const [key, view] of records) {
       const treatment = KEPT_TABLES.get(String(key[0]));
-      if (treatment === undefined || treatment === 'rebuilt') continue;
+      if (treatment === undefined) continue;
       // A view would keep the whole page in memory.
       const value = new Uint8Array(view);
       switch (treatment) {

@@ -7,12 +7,11 @@ import { TABLES } from './records.ts';
  * - `actor`, `due`, `summary`, `key`, `mailbox`: each record moves to the shard of its actor, as soon as it is read.
  * - `start`: the same, and the repetition of the attempt becomes a planned one.
  * - `rate`: each record moves to its coordinator.
- * - `rebuilt`: the records are derived from others, but release 0.2.0 needs them in a backup.
  * - `shard`: the records describe the shard as a whole. They are held in memory, and merged at the end.
  * - `dropped`: the records are derived from others, or concern clients, which do not survive a restore.
  */
 export type Treatment =
-  'actor' | 'due' | 'summary' | 'key' | 'mailbox' | 'start' | 'rate' | 'rebuilt' | 'shard' | 'dropped';
+  'actor' | 'due' | 'summary' | 'key' | 'mailbox' | 'start' | 'rate' | 'shard' | 'dropped';
 
 const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   actor: 'actor',
@@ -45,7 +44,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   permitEpoch: 'dropped',
   quotaEpoch: 'dropped',
   rate: 'rate',
-  rateDue: 'rebuilt',
+  rateDue: 'dropped',
   queue: 'actor',
   remoteAttempt: 'dropped',
   attemptStart: 'start',

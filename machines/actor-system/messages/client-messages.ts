@@ -55,9 +55,7 @@ export interface Submit extends Numbered {
   readonly awaiting: readonly number[];
   /** Set if all callers that write have chosen to wait for longer than usual. */
   readonly isPatient?: true;
-  /** Set if the operations must follow those that are committed to the inbox for their actors, and for `inboxMachines`. */
-  readonly followsInbox?: true;
-  /** Defaults to all machines, as release 0.4.0 expects. */
+  /** Set if the operations must follow those that are committed to the inbox for their actors, and for these machines. */
   readonly inboxMachines?: readonly string[];
 }
 
@@ -93,7 +91,7 @@ export type RetryRejection = 'notFailed' | 'restarting' | 'noSnapshot' | 'noInpu
 
 /**
  * The shard's immediate result for an operation: null if it is stored, `pending` if a {@link Reply} will
- * follow, or a rejection. `accepted` takes the place of null for the kinds that 0.4.0 disguises.
+ * follow, or a rejection. A call with an idempotency key gets `accepted` instead of null.
  */
 export type Result = null | 'accepted' | 'pending' | Rejection;
 
@@ -210,7 +208,7 @@ export type PermitGrant = {
 export interface Notification {
   /** `silent`: a snapshot that observers do not see, but to which the next patch applies. */
   readonly kind: 'snapshot' | 'emitted' | 'silent';
-  /** A snapshot may be a patch for the previous one, if the subscription accepts patches. */
+  /** A snapshot may be a patch for the previous one. */
   readonly data: Uint8Array;
 }
 

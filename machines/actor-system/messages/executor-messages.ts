@@ -439,6 +439,7 @@ export interface IndexedReport extends ForActivation {
   readonly kind: 'indexed';
   /** Undefined if the snapshot does not fit the code. */
   readonly terms: readonly Term[] | undefined;
+  /** Accompanies `terms`. */
   readonly json?: string | undefined;
 }
 

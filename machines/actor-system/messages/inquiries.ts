@@ -3,24 +3,17 @@ import { type DeadLetterNotice, NOTICE } from './dead-letters.ts';
 import {
   type Encoded,
   type Format,
-  formatOf,
   listOf,
   mapOf,
   PLAIN,
+  tupleOf,
   unconverted,
   variantsOf,
 } from './format.ts';
 import { STEP, STEPS, type Step } from './history.ts';
-import { tupleWithStatusOf } from './legacy/paused-actors.ts';
 import type { Measurement } from './measurements.ts';
 import type { JobCursor, JobPhase, ListedJob, QueueReport } from './queues.ts';
-import {
-  GROUP_LAYOUT,
-  type GroupCount,
-  SUMMARY_LAYOUT,
-  type Summary,
-  type SummaryFilter,
-} from './summary.ts';
+import { GROUP_COUNT, type GroupCount, SUMMARY, type Summary, type SummaryFilter } from './summary.ts';
 
 // An inquiry is a request to a shard that changes nothing, loads no actor and waits in no mailbox.
 
@@ -263,7 +256,7 @@ const LIST_CURSOR = variantsOf<ListCursor>({
   id: { machine: PLAIN, id: PLAIN },
   time: { enteredAt: PLAIN, indexedId: PLAIN },
 });
-const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
+const LISTED_ACTOR = tupleOf<ListedActor>({
   machine: PLAIN,
   id: PLAIN,
   status: PLAIN,
@@ -271,7 +264,7 @@ const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
   enteredAt: PLAIN,
 });
 
-const VARIANTS = variantsOf<Inquiry | Measure>({
+export const INQUIRY: Format<Inquiry | Measure> = variantsOf<Inquiry | Measure>({
   list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN, unstartedAfter: PLAIN, skipsStarts: PLAIN },
   groups: { filter: mapOf() },
   describe: { actor: PLAIN, isBrief: PLAIN, isAwaited: PLAIN, bytesMax: PLAIN },
@@ -283,22 +276,11 @@ const VARIANTS = variantsOf<Inquiry | Measure>({
   measure: {},
 });
 
-/** A client of 0.4.0 appends the later kinds to a request for no dead letters. The last known kind counts. */
-export const INQUIRY: Format<Inquiry | Measure> = formatOf<Inquiry | Measure, unknown>(
-  VARIANTS.encode,
-  (data) => {
-    const [kind, , ...appended] = data as unknown[];
-    const isKnown = (later: unknown): boolean => Object.hasOwn(RESULTS, (later as string[])[0]!);
-    const later = kind === 'deadLetters' ? appended.findLast(isKnown) : undefined;
-    return VARIANTS.decode((later ?? data) as Encoded<Inquiry>);
-  },
-);
-
 const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResult<Kind>>> } = {
   list: mapOf<ActorPage>({ actors: listOf(LISTED_ACTOR), next: LIST_CURSOR }),
-  groups: listOf(tupleWithStatusOf<GroupCount>(GROUP_LAYOUT)),
+  groups: listOf(GROUP_COUNT),
   describe: mapOf<PackedDescription>({
-    summary: tupleWithStatusOf<Summary>(SUMMARY_LAYOUT),
+    summary: SUMMARY,
     failedStep: STEP,
   }),
   history: mapOf<HistoryPage>({ steps: STEPS, next: REVISION }),

@@ -56,8 +56,8 @@ export interface Measurement {
   readonly inMemory: number;
   readonly mailboxDepth: number;
   readonly mailboxDepthMax: number;
-  /** The number of attempts that are waiting for a permit. Earlier releases do not report it. */
-  readonly attemptsWaiting?: number | undefined;
+  /** The number of attempts that are waiting for a permit. */
+  readonly attemptsWaiting: number;
   /** Undefined until the shard has found its stored waiters. */
   readonly queues?: readonly QueueReport[] | undefined;
   readonly stranded?: readonly (readonly [machine: string, count: number])[];

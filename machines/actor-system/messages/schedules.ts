@@ -62,7 +62,6 @@ export interface ProbedEvent {
 
 export type ScheduleEvent =
   | { readonly type: 'set'; readonly definition: StoredDefinition }
-  /** Release 0.4.0 ignores this event. */
   | { readonly type: 'update'; readonly changes: Partial<StoredDefinition> }
   /** The shard has found that the clock may have gone back. */
   | { readonly type: 'replan' }

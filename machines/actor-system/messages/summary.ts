@@ -32,8 +32,12 @@ export interface Summary {
   readonly terms?: readonly Term[];
 }
 
-export const SUMMARY_LAYOUT = { status: PLAIN, state: PLAIN, enteredAt: PLAIN, terms: PLAIN } as const;
-export const SUMMARY: Format<Summary> = tupleOf(SUMMARY_LAYOUT);
+export const SUMMARY: Format<Summary> = tupleOf<Summary>({
+  status: PLAIN,
+  state: PLAIN,
+  enteredAt: PLAIN,
+  terms: PLAIN,
+});
 
 /** Returns a summary that has the given terms instead of its own. */
 export function withTerms(
@@ -51,8 +55,12 @@ export interface GroupCount {
   readonly count: number;
 }
 
-export const GROUP_LAYOUT = { machine: PLAIN, status: PLAIN, state: PLAIN, count: PLAIN } as const;
-export const GROUP_COUNT: Format<GroupCount> = tupleOf(GROUP_LAYOUT);
+export const GROUP_COUNT: Format<GroupCount> = tupleOf<GroupCount>({
+  machine: PLAIN,
+  status: PLAIN,
+  state: PLAIN,
+  count: PLAIN,
+});
 
 /** A validated filter, as plain data. */
 export interface SummaryFilter {

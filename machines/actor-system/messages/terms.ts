@@ -12,8 +12,7 @@ export type Term = string;
 /** The attributes of an actor: as sorted terms for the index, and as a JSON object for the table of actors. */
 export interface IndexedValues {
   readonly terms: readonly Term[];
-  /** An executor of an earlier release omits it. */
-  readonly json?: string | undefined;
+  readonly json: string;
 }
 
 export const NO_ATTRIBUTES: IndexedValues = { terms: [], json: '{}' };

@@ -509,10 +509,7 @@ export class Shard {
 }
 
 /** Returns what the calls of a client must not overtake, because the client has written it in transactions. */
-function followedScopesOf(
-  { followsInbox, inboxMachines }: Submit,
-  operations: () => readonly Operation[],
-): InboxScope[] {
-  if (!followsInbox) return [];
-  return [(machine) => inboxMachines?.includes(machine) ?? true, ...operations().map(keyOf)];
+function followedScopesOf({ inboxMachines }: Submit, operations: () => readonly Operation[]): InboxScope[] {
+  if (inboxMachines === undefined) return [];
+  return [(machine) => inboxMachines.includes(machine), ...operations().map(keyOf)];
 }

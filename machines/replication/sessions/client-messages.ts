@@ -89,7 +89,7 @@ export type ReplicaStatus = {
   readonly durable: number;
   /** Whether the replica has applied every slot that it knows to be decided. */
   readonly current: boolean;
-  /** Set until the replica has caught up after its start, or after it needed a snapshot. Earlier releases omit it. */
+  /** Set until the replica has caught up after its start, or after it needed a snapshot. */
   readonly isCatchingUp?: true;
   /** Set while the replica replays deferred operations, and until the outcome is on disk. */
   readonly isReplaying?: true;
@@ -106,11 +106,11 @@ export interface Members {
   readonly learners: readonly string[];
   /** Whether a membership change is in progress. */
   readonly changing: boolean;
-  /** The new voters, while the configuration is joint. Earlier releases omit them. */
+  /** The new voters, while the configuration is joint. */
   readonly nextVoters?: readonly string[];
-  /** The voters that the leader is working towards, if it has an unfinished order. Earlier releases omit it. */
+  /** The voters that the leader is working towards, if it has an unfinished order. */
   readonly target?: readonly string[];
-  /** Nodes that have been removed. Earlier releases do not report them. */
+  /** The nodes that have been removed, if any. */
   readonly removed?: readonly string[];
 }
 
@@ -131,8 +131,6 @@ export type LeaderStatus = {
    * ignored. Present only if the protocol supports membership changes.
    */
   readonly order?: number;
-  /** Set if the leader ignores an order whose `basis` is out of date. Earlier releases omit it. */
-  readonly checksBasis?: true;
   /**
    * The state of the last leadership transfer: in progress (`underWay`), the target does not respond
    * (`unheard`), or the target was not elected in time (`failed`).
@@ -146,7 +144,7 @@ export type LeaderStatus = {
    * journal.
    */
   readonly hasVote: boolean;
-  /** Set while the node has no vote because it has lost its journal. Earlier releases omit it. */
+  /** Set while the node has no vote because it has lost its journal. */
   readonly isRejoining?: true;
 };
 

@@ -330,7 +330,7 @@ export class ShardSession implements GatewayUser {
       received: this.#received.splice(0),
       awaiting: this.#overdue.splice(0),
       ...(isPatient && { isPatient }),
-      ...(inboxMachines && { followsInbox: true, inboxMachines }),
+      ...(inboxMachines && { inboxMachines }),
       ...sizeMark(bytes),
     };
     this.#receivedBytes = 0;

@@ -279,7 +279,6 @@ function subscribeOperation(
     id,
     subscription,
     skipsActive: skipsActive === true,
-    acceptsPatches: true,
   };
 }
 

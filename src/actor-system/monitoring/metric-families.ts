@@ -52,7 +52,7 @@ export const FAMILIES: readonly MetricFamily[] = [
     ({ shards }) => shards?.reduce((max, { mailboxDepthMax }) => Math.max(max, mailboxDepthMax), 0),
   ),
   gauge('synod_actor_attempts_waiting', 'Number of attempts that are waiting for a permit', ({ shards }) =>
-    shards?.reduce((sum, { attemptsWaiting = 0 }) => sum + attemptsWaiting, 0),
+    shards?.reduce((sum, { attemptsWaiting }) => sum + attemptsWaiting, 0),
   ),
   {
     name: 'synod_actors_stranded',

@@ -62,7 +62,6 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
    * other fields.
    *
    * @throws BadOptionError or InvalidDataError as {@link set} does.
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if a worker of release 0.4.0 runs the schedule. Nothing changes.
    *
    * @example
    * await system.schedule('weekly').update({ cron: '0 9 * * MON' });

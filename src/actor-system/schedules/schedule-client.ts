@@ -6,16 +6,11 @@ import { cron } from '../../../machines/actor-system/api/cron.ts';
 import { type Misreading, misreadingOf } from '../../../machines/actor-system/api/schedules/cron-dialects.ts';
 import { CronMisreadError } from '../../../machines/actor-system/api/schedules/errors.ts';
 import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
-import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ScheduleEvent, StoredDefinition } from '../../../machines/actor-system/messages/schedules.ts';
-import {
-  runIdOf,
-  SCHEDULE_MACHINE,
-  scheduleContextIn,
-} from '../../../machines/actor-system/messages/schedules.ts';
+import { runIdOf, SCHEDULE_MACHINE } from '../../../machines/actor-system/messages/schedules.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import type { CallLimits } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
@@ -94,8 +89,6 @@ export class ScheduleClient {
       const packed = Object.fromEntries(only.map((name) => [name, definition[name]]));
       const reply = await this.#ask(id, { type: 'update', changes: packed }, limits);
       if (reply?.kind === 'noActor') throw noSuchSchedule(id);
-      // Sending the whole definition to an older worker instead could undo a concurrent update.
-      if (!isSame(definition, stored) && isSame(this.#definitionIn(reply), stored)) throw tooEarly(id);
     });
   }
 
@@ -179,7 +172,7 @@ export class ScheduleClient {
   async #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<Reply> {
     const data = this.#options.client.pack([SCHEDULE_MACHINE, id], 'event', event);
     const [, reply] = await Promise.all([
-      // Release 0.3.0 may have stored this actor as paused, and a bulk resume leaves it out.
+      // Older data may have this actor as a paused one, and a bulk resume leaves it out.
       this.#submit({ kind: 'resume', machine: SCHEDULE_MACHINE, id }, limits),
       this.#submit({ kind: 'ask', machine: SCHEDULE_MACHINE, id, data, path: [] }, limits),
     ]);
@@ -192,27 +185,6 @@ export class ScheduleClient {
     const reply = await client.submit(operation, limits);
     return reply?.kind === 'noActor' ? reply : client.accepted(operation, reply);
   }
-
-  #definitionIn(reply: Reply): StoredDefinition | undefined {
-    if (reply?.kind !== 'snapshot' || reply.snapshot === undefined) return undefined;
-    return scheduleContextIn(fromStored(this.#options.client.unpack(reply.snapshot) as object)).definition;
-  }
-}
-
-function isSame(one: StoredDefinition | undefined, other: StoredDefinition): boolean {
-  // A decoded input may be a Buffer, which is not strictly equal to any Uint8Array.
-  const comparable = (definition: StoredDefinition): object => ({
-    ...definition,
-    input: Buffer.from(definition.input),
-  });
-  return one !== undefined && isDeepStrictEqual(comparable(one), comparable(other));
-}
-
-function tooEarly(id: string): SynodError {
-  return new SynodError(
-    'SYNOD_UNSUPPORTED',
-    `the schedule '${id}' is unchanged, because it runs on a worker of release 0.4.0, which lacks \`update\`. Upgrade all workers, or use \`set\``,
-  );
 }
 
 function checkTimes(expression: string, timeZone: string): void {

@@ -9,7 +9,7 @@ import {
 } from '../../../machines/actor-system/messages/executor-frames.ts';
 import type { Format } from '../../../machines/actor-system/messages/format.ts';
 import { STEP } from '../../../machines/actor-system/messages/history.ts';
-import { INQUIRY, resultFormat } from '../../../machines/actor-system/messages/inquiries.ts';
+import { INQUIRY } from '../../../machines/actor-system/messages/inquiries.ts';
 import { OPERATION } from '../../../machines/actor-system/messages/operations.ts';
 
 const _ = undefined;
@@ -21,7 +21,7 @@ const TRACE = ['t', 's', 1];
 const watcher = { machine: 'w', id: 'x', path, isLink: true, isForOutput: false, isNotified: true } as const;
 const WATCHER = ['w', 'x', path, true, false, true];
 
-/** The arrays are those of released versions, whose data folders and nodes this one must understand. */
+/** The arrays are those of released versions, whose data this one must understand. */
 function itEncodes<Value>(what: string, format: Format<Value>, value: Value, released: unknown): void {
   it(`encode ${what} as earlier releases do`, () => {
     expect(format.encode(value)).to.deep.equal(released);
@@ -30,7 +30,7 @@ function itEncodes<Value>(what: string, format: Format<Value>, value: Value, rel
 }
 
 function itDecodes<Value>(what: string, format: Format<Value>, value: Value, released: unknown): void {
-  it(`decode ${what} as 0.4.0 encodes it`, () => {
+  it(`decode ${what} as 0.4.0 has stored it`, () => {
     for (const data of [released, format.encode(value)])
       expect(format.decode(data as never)).to.deep.equal(value);
   });
@@ -38,12 +38,6 @@ function itDecodes<Value>(what: string, format: Format<Value>, value: Value, rel
 
 describe('the formats of messages and records', () => {
   itEncodes('a start', OPERATION, { kind: 'start', ...to, data }, ['start', 'm', 'i', data]);
-  itDecodes(
-    'the count of paused actors, with a flag,',
-    resultFormat('groups'),
-    [{ machine: 'm', status: 'paused', state: '"a"', count: 2 }],
-    [['m', 'active', '"a"', 2, true]],
-  );
   itEncodes('a traced start', OPERATION, { kind: 'start', ...to, data, trace }, [
     'start',
     'm',

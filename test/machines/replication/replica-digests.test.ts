@@ -158,14 +158,6 @@ describe('ReplicaDigests', () => {
     });
   }
 
-  it('ignores the sampled digests of the previous release', () => {
-    const one = replica();
-    apply(one, notes(10));
-    const sampled = { index: 11, applications: [['notes', undefined, [[8, 12345]]]] };
-    expect(one.digests.compare('0', '1', sampled)).to.deep.equal([]);
-    expect(one.digests.report!.applications).to.deep.equal([]);
-  });
-
   it('names both application versions if they differ', () => {
     const [one, other] = [replica(undefined, '1'), replica(({ key }) => ({ key, value: 2 }), '2')];
     apply(one, notes(1));

@@ -3,12 +3,9 @@ import { isWait } from './definition.ts';
 import type { StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 import { isOpen, orderOf } from './step-states.ts';
-import type { StoredStep } from './types.ts';
 
 /** An inserted result uses this share of the gap before the next one. The rest is left for further insertions. */
 const GAP_SHARE = 2 ** -10;
-/** The distance between the orders that earlier releases choose for inserted steps. */
-const EARLIER_DISTANCE = 2 ** -20;
 
 /** Returns whether a step was started before stored ones, with which the function has not caught up yet. */
 export function isInserted(step: LoggedStep | undefined): boolean {
@@ -19,7 +16,7 @@ export function isOpenInsertion(step: LoggedStep | undefined): boolean {
   return isOpen(step) && isInserted(step);
 }
 
-/** Earlier releases chose the `order` of an inserted step when it started. */
+/** In older data, a running inserted step has an `order` instead of `insertedAtOrder`. */
 function isInsertedByEarlierRelease(step: LoggedStep | undefined): boolean {
   return step?.status === 'running' && orderOf(step) !== undefined;
 }
@@ -52,16 +49,6 @@ export class Insertions {
     // An undeclared step waits for the inserted ones that are running, so their results cannot wait for it.
     if (this.#isUndeclared(call) && this.#log.openSteps.some(isInserted)) return;
     this.#pending.set(call, lastOrder);
-  }
-
-  /** Returns the fields of a step that starts as an inserted one. An earlier release understands only its `order`. */
-  marksFor(call: Call): Pick<StoredStep, 'insertedAtOrder' | 'order'> {
-    const lastOrder = isWait(call.step.kind) ? undefined : this.#pending.get(call);
-    const distance = EARLIER_DISTANCE * (this.#log.openKeys.size + 1);
-    return {
-      insertedAtOrder: this.orderAtStart,
-      ...(lastOrder !== undefined && { order: lastOrder + distance }),
-    };
   }
 
   delete(call: Call): void {

@@ -110,7 +110,7 @@ export class StepRegistrar {
       status: 'running',
       startedAt,
       child: this.#children.unusedIdFor(step, this.#log.openKeys),
-      ...(isInsertion && execution.insertions.marksFor(call)),
+      ...(isInsertion && { insertedAtOrder: execution.insertions.orderAtStart }),
       ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
       ...(stored?.callee && { callee: stored.callee }),
       ...(stored?.kept && { kept: stored.kept }),

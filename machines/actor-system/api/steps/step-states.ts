@@ -127,7 +127,7 @@ export function hasResult(step: LoggedStep | undefined): step is StepWithResult 
   return step?.status === 'done' || step?.status === 'error' || step?.status === 'cancelled';
 }
 
-/** Ignores the `order` that an open inserted step has only for the sake of a rollback. */
+/** Ignores the `order` that an open step of older data has beside `insertedAtOrder`. */
 export function orderOf(step: LoggedStep | undefined): number | undefined {
   return isOpen(step) && step.insertedAtOrder !== undefined ? undefined : step?.order;
 }

@@ -1,4 +1,4 @@
-import { PLAIN } from '../format.ts';
+import { GAP, PLAIN } from '../format.ts';
 import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_6 } from './definition.ts';
 
 export interface SubscribeOperation extends Addressed {
@@ -6,12 +6,10 @@ export interface SubscribeOperation extends Addressed {
   readonly subscription: number;
   /** Whether the subscriber needs no macrostep but the last. */
   readonly skipsActive?: boolean;
-  /** Without this, a shard of 0.4.0 sends only whole snapshots. */
-  readonly acceptsPatches?: boolean;
 }
 
 export const SUBSCRIBE: Definition<SubscribeOperation, 'observer'> = {
-  layout: { ...ADDRESSED, subscription: PLAIN, skipsActive: PLAIN, acceptsPatches: PLAIN, ...TRACE_AFTER_6 },
+  layout: { ...ADDRESSED, subscription: PLAIN, skipsActive: PLAIN, unused5: GAP, ...TRACE_AFTER_6 },
   writes: false,
   role: 'observer',
 };

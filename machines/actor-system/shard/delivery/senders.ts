@@ -12,7 +12,6 @@ import type {
   Submit,
   Submitted,
 } from '../../messages/client-messages.ts';
-import { isDisguised } from '../../messages/legacy/disguise.ts';
 import { isReadOnly, isSubscription, OPERATION } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Replies } from '../responses/replies.ts';
@@ -98,7 +97,7 @@ export class Senders {
       // A session is stored up to some operation, so any other outcome confirms the operations before it.
       if (entries.last > last && entries.confirmed < entries.last) tentative += 1;
       else if (entries.confirm()) transaction.require();
-      return result ?? (isDisguised(operation.kind) ? 'accepted' : null);
+      return result;
     });
     if (applied.kind === 'expired') {
       transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });

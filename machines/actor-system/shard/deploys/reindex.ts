@@ -129,7 +129,7 @@ export class Reindex {
 
   noteIndexed({ activation, terms, json }: IndexedReport): void {
     const job = this.#sent.get(activation);
-    if (job !== undefined) job.values = terms && { terms, json };
+    if (job !== undefined) job.values = terms && { terms, json: json! };
     this.#sent.delete(activation);
   }
 

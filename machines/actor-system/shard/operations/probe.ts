@@ -7,7 +7,6 @@ export const probe: Handler<'probe'> = {
   needs: { actor: true, inbox: 'never' },
   isPostponable: false,
   accept({ id: run, occurrence }, actor, _call, { watchers }) {
-    if (occurrence === undefined) return null;
     const [id, dueAt] = occurrence;
     const status = actor?.summary?.status;
     const isActive = actor?.exists === true && status !== 'done' && status !== 'error';

@@ -127,10 +127,10 @@ describe('deferred operations', () => {
     expect(state.deferred).to.deep.equal([['counter', 1]]);
   });
 
-  it('leave their slots in the log that lagging nodes get, unless they are discarded', () => {
+  it('reach lagging nodes in a snapshot instead of the log, as do the slots to discard', () => {
     const log = [2, 3, 4].map((slot) => ({ slot, batch: [addChunk(1, slot - 1, [['a', 1]])] }));
     const state = new ReplicatedState(withDeferred(), []);
-    expect(lastUnretainedSlot(log, state, RAFT_DEFAULTS)).to.equal(0);
+    expect(lastUnretainedSlot(log, state, RAFT_DEFAULTS)).to.equal(4);
     const empty = new ReplicatedState(new MemoryJournal(), []);
     expect(
       lastUnretainedSlot([], empty, { ...RAFT_DEFAULTS, discardDeferredUntil: { counter: 3 } }),
