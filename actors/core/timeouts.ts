@@ -11,7 +11,7 @@ const EXTENSION_MS_MAX = 2000;
 
 /**
  * Announces that the sender is about to process this many bytes, and may be silent meanwhile. The receiving node
- * consumes the message. Earlier releases pass it to a role, which ignores it.
+ * consumes the message.
  */
 export type PeerBusy = { readonly type: 'peerBusy'; readonly bytes: number };
 

@@ -15,7 +15,7 @@ const packr = new Packr(OPTIONS);
 /**
  * The fallback for plain objects that {@link packr} throws on: objects with over 65,535 fields, and objects
  * with fields named `constructor` and `toJSON`, which it mistakes for class instances. All other data keeps
- * the same encoding as in earlier releases.
+ * the encoding of {@link packr}, which is a stored format.
  */
 const anyObjectPackr = new Packr({ ...OPTIONS, variableMapSize: true, useToJSON: false });
 

@@ -449,7 +449,7 @@ export class ReplicatedState {
    * copy. The client cannot send those operations again.
    */
   #expireSetBack(session: number): Outcome {
-    // A log entry of an earlier release must have the effect that it had then.
+    // A session without an offset stays open, because its log entries must keep the effect that they had when first applied.
     if (session >= OFFSET_MIN) this.#sessions.close(session);
     return { kind: 'expired', session };
   }

@@ -45,12 +45,9 @@ export interface StateHeader {
   readonly versions: readonly (readonly [application: string, count: number])[];
   /** The protocol's metadata for the applied index, as plain data. */
   readonly anchor: unknown;
-  /** The previous release ignores this field, and drops it when it writes the header. */
+  /** Older headers lack this field. */
   readonly digests?: DigestTotals | undefined;
-  /**
-   * Set while there are deferred operations. Release 0.4.0 would skip them. So they are encoded before all other fields,
-   * which makes that release reject the header in a store, a snapshot or a backup.
-   */
+  /** Set while there are deferred operations. They are encoded before all other fields. */
   readonly deferred?: readonly DeferredRange[] | undefined;
 }
 

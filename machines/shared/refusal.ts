@@ -25,8 +25,8 @@ export class FailedOperation {
 }
 
 /**
- * The wire and disk form of results. A failed operation has a {@link Refusal} as its result, which all
- * releases understand, and its message is kept in a separate array.
+ * The wire and disk form of results. A failed operation has a {@link Refusal} as its result,
+ * and its message is kept in a separate array.
  */
 export interface ListedResults {
   readonly results: readonly unknown[];
@@ -99,7 +99,7 @@ export function failureOf(application: string, thrown: unknown, code: string): F
 
 /**
  * Returns the failure that replaces a result too large to send or copy. `bytes` is undefined if the copy
- * failed. The operation remains applied, as in earlier releases.
+ * failed. The operation remains applied.
  */
 export function tooLargeResult(bytes?: number): FailedOperation {
   return new FailedOperation(

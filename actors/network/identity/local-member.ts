@@ -402,7 +402,7 @@ function proposedRecord({
   return { ...initialRecord(id, founders), listed };
 }
 
-/** Returns the record for a folder that an earlier release has used, or undefined for an empty folder. */
+/** Returns the record for a folder that has data but no member record, or undefined for an empty folder. */
 function upgradedRecord(options: LocalMemberOptions): MemberRecord | undefined {
   const { name, folder, store, journal, memory, joins, policy, listed } = options;
   if (journal !== undefined && journal.writes > 0) {

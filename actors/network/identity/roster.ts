@@ -25,7 +25,7 @@ export function clusterIdOf(...origin: readonly unknown[]): string {
 }
 
 /**
- * Derives an id for a cluster that an earlier release created, whose nodes share nothing but each other's
+ * Derives an id for a cluster whose folders store none, and whose nodes share nothing but each other's
  * ids.
  */
 export function upgradedClusterId(nodes: Roster['nodes']): string {

@@ -144,7 +144,7 @@ export class Reshard {
     const sources = this.#sources.length;
     const targets = this.#targets;
     if (root !== undefined) {
-      // A restore by release 0.2.0 may have left an outdated record on another shard.
+      // Older data that was once restored may have an outdated record on another shard.
       if (placeAmong(['', root], sources) === source) this.#targetOf(['', root]).writes.push(...writes);
       return;
     }

@@ -47,11 +47,11 @@ export interface ActorRecord {
    * actor never resumes from it.
    */
   failedStart?: Uint8Array | undefined;
-  /** Set if the actor is a function, unless an earlier release has saved it. */
+  /** Set if the actor is a function. Older records lack it. */
   capacity?: Capacity | undefined;
   /** The actor whose `call` has created this one. See `ownerOf`. */
   owner?: string | undefined;
-  /** The key of that actor, unless an earlier release has written the record. */
+  /** The key of that actor. Older records lack it. */
   caller?: ActorKey | undefined;
   /** Whether a cancellation waits in a mailbox that may be only on disk. */
   hasParkedCancel?: boolean;
@@ -107,7 +107,7 @@ type PackedRecord = [
   restartMs: number,
   lastChild: number,
   watchers: number,
-  // Earlier releases lack the remaining fields, and ignore them.
+  // Older records lack the remaining fields.
   reservations?: Encoded<readonly Reservation[]> | undefined,
   history?: readonly [end: number, chunks: History['chunks'], tail: Encoded<readonly Step[]>] | undefined,
   heldResponses?: number,

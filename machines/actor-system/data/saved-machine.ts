@@ -20,7 +20,7 @@ export interface SavedTimer {
 
 /** The place of an attempt that waits for a permit or holds one. In a declared queue, that includes its key and priority. */
 export interface SavedPlace {
-  /** The id of the attempt, under the name that 0.4.0 reads. */
+  /** The id of the attempt, under its stored name. */
   readonly ticket: string;
   /** When the event that has led to the attempt was accepted, or when its timer was due. */
   readonly sinceMs: number;
@@ -85,9 +85,9 @@ export interface SavedMachine {
   readonly providedGuards?: readonly string[];
   /** Set for a durable function, whose context is a `StepsContext`. */
   readonly isFunction?: true;
-  /** Identifies the code that has last run the function. Earlier releases did not store it. */
+  /** Identifies the code that has last run the function. Older snapshots lack it. */
   readonly signature?: string | undefined;
-  /** When each active state was entered, in the order of `activeStatesOf`. Earlier releases did not store it. */
+  /** When each active state was entered, in the order of `activeStatesOf`. Older snapshots lack it. */
   readonly entered?: readonly number[];
   /** What each active state declared, in the same order. See `Declaration`. */
   readonly declared?: readonly string[];

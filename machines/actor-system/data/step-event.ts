@@ -60,7 +60,7 @@ function stepOf(
   if (event === undefined || !isSame(path, target)) return undefined;
   if (isOutcome(event)) return withChild(event.actorId);
   if (event.type !== DUE) return undefined;
-  // Earlier releases did not store which step a failure has followed.
+  // An older event lacks `after`, the step that a failure has followed.
   const { child, after = -1 } = event as DueEvent;
   return child === FAILURE ? steps.at(after) : withChild(child);
 }

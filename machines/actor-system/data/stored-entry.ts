@@ -32,7 +32,7 @@ export interface StoredEntry {
   childFloor?: number | undefined;
   /** Set once a `retry` has resumed the actor. `operation` is then the one that had failed, or a read. */
   retry?: Retry | undefined;
-  /** When the operation was accepted, which orders the attempts that it leads to. Release 0.2.0 did not store it. */
+  /** When the operation was accepted, which orders the attempts that it leads to. Older entries lack it. */
   readonly acceptedMs?: number | undefined;
 }
 

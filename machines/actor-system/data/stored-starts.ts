@@ -5,7 +5,7 @@ import { type Format, PLAIN, tupleOf } from '../messages/format.ts';
 import { putOrRemove, readTable, TABLES } from './records.ts';
 
 export interface StoredStart extends StartRecord {
-  /** An earlier release may have replaced the actor, without knowing of the record. */
+  /** In older data, the record may have outlived its actor, which another one has replaced. */
   readonly incarnation: string;
 }
 

@@ -45,7 +45,7 @@ export interface PackOptions {
   readonly pathOf: (path: Path) => Path;
   /**
    * Whether to warn instead of throwing for values that the legacy format rejected. Used for data that
-   * earlier releases never stored.
+   * was never stored in that format.
    */
   readonly isTolerant?: boolean;
   readonly bytesMax?: number;

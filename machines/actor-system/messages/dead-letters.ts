@@ -39,7 +39,7 @@ export interface DeadLetterNotice extends Stamped {
   readonly kind: 'deadLetter';
   readonly operation: EventOperation | EndOperation | InputOperation;
   readonly reason: DeadLetterReason;
-  /** Earlier releases did not store the time. */
+  /** Older notices lack the time. */
   readonly atMs?: number;
 }
 
@@ -58,7 +58,7 @@ export const NOTICE: Format<Notice> = variantsOf<Notice>({
   failed: { actor: PLAIN, error: PLAIN, restarts: PLAIN, run: PLAIN },
 });
 
-/** Takes the place of an erased notice, because the numbers of a log have no gaps. An earlier release reports it. */
+/** Takes the place of an erased notice, because the numbers of a log have no gaps. */
 export const ERASED_NOTICE: DeadLetterNotice = {
   kind: 'deadLetter',
   operation: { kind: 'post', machine: '', id: '', data: pack({ type: 'synod.erased' }), path: [] },

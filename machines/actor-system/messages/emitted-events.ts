@@ -35,7 +35,7 @@ export interface Recording {
   readonly eventsMax: number;
   /** The interval at which to report the events that are emitted between macrosteps. */
   readonly batchMs: number;
-  /** Unique across all activations of all shards. Each `emitterId` starts with it. Loans carry this name to 0.4.0. */
+  /** Unique across all activations of all shards. Each `emitterId` starts with it. */
   readonly run: string;
 }
 

@@ -80,7 +80,6 @@ export function tupleOf<Value>(layout: Layout<NoInfer<Value>>): Format<Value> {
     },
     (data) => {
       const value: Fields = {};
-      // Later releases may have appended fields.
       const length = Math.min(data.length, positions.length);
       for (let index = 0; index < length; index++) {
         const { name, isField, format } = positions[index]!;
@@ -109,7 +108,7 @@ export function variantsOf<Value extends { readonly kind: string }>(
   const withKind = (layout: unknown): Format<Value> =>
     tupleOf({ kind: PLAIN, ...(layout as object) } as Layout<Value>);
   const formats = new Map(Object.entries(layouts).map(([kind, layout]) => [kind, withKind(layout)]));
-  // The receiver decides what to do with a kind from a later release.
+  // The receiver decides what to do with an unknown kind.
   const unknown = withKind({});
   return formatOf<Value, unknown>(
     (value) => (formats.get(value.kind) ?? unknown).encode(value),

@@ -96,7 +96,7 @@ export interface JobCursor {
   readonly sinceMs: number;
   readonly machine: string;
   readonly id: string;
-  /** The id of the attempt, under the name that 0.4.0 reads. */
+  /** The id of the attempt. */
   readonly ticket: string;
 }
 

@@ -33,7 +33,7 @@ export interface ScheduleContext {
   readonly nextAt: number | undefined;
   /** Why this host cannot compute the next occurrence. It may not know the time zone. */
   readonly clockError: string | undefined;
-  /** What the clock showed when `nextAt` was computed. Release 0.4.0 does not set it, nor the next two fields. */
+  /** What the clock showed when `nextAt` was computed. Older data lacks it, and the next two fields. */
   readonly plannedAt?: number;
   /** Covers all occurrences that have been due, in order. None of them counts again, even if the clock goes back. */
   readonly taken?: readonly Span[];

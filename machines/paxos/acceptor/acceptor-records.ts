@@ -115,7 +115,7 @@ export function loaded(pvalue: Kept<Pvalue>, readBatch: ReadBatch | undefined): 
  */
 export function floorRecords(floor: Slot, dropped: Iterable<Kept<Pvalue>>, keptFrom?: Slot): JournalWrite[] {
   const writes: JournalWrite[] = [{ key: FLOOR, value: pack(floor) }];
-  // Store the floor with `keptFrom`, because older versions raise the floor without updating this record.
+  // Store the floor with `keptFrom`, because older data may have a floor that has risen without this record.
   if (keptFrom !== undefined) writes.push({ key: KEPT, value: pack([floor, keptFrom]) });
   for (const { slot, batch } of dropped) {
     if (bytesOf(batch) > REUSED_BYTES_MAX) writes.push({ key: ringKey(slot), value: undefined });

@@ -58,6 +58,6 @@ function loadRange(store: JournalView, applied: Slot): DecidedRange | undefined 
   const record = store.get(RANGE);
   if (record === undefined) return undefined;
   const [fromSlot, toSlot, ...ballot] = unpack(record) as unknown[];
-  // The record is stale if a snapshot or an older release has advanced the state since it was written.
+  // The record is stale if the state has advanced without it, as by a snapshot or in older data.
   return toCount(toSlot) < applied ? undefined : { ballot: toBallot(ballot), fromSlot: toCount(fromSlot) };
 }

@@ -13,7 +13,7 @@ export interface OpenChunk {
   readonly nonce: string;
   /**
    * A random number that is added to the session counter. The counter alone would repeat its numbers after the disks
-   * are restored from a copy. Log entries of releases up to 0.5.0 have no offset.
+   * are restored from a copy. Older log entries have no offset.
    */
   readonly offset?: number;
 }

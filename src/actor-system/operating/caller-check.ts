@@ -68,7 +68,7 @@ export class CallerCheck {
   }
 
   async #reasonFor(key: ActorKey, actor: Relative): Promise<FailureHandledError | undefined> {
-    // Without incarnations, as from a shard of an earlier release, reused ids can form a cycle.
+    // Without incarnations, which only the relations of a failed actor have, reused ids can form a cycle.
     const visited = new Set<string>();
     let name = uniqueName(key);
     let callee = actor;

@@ -142,7 +142,7 @@ interface ChildFacts {
   readonly interruptions: ReadonlyMap<object, number | undefined>;
 }
 
-/** The shard has no request for the place of a paused or stranded actor, and a snapshot of 0.2.0 has no places. */
+/** The shard has no request for the place of a paused or stranded actor, and an older snapshot has no places. */
 function permitsOf(
   stored: SavedInstance | undefined,
   { waiting = [], running = [] }: PackedDescription,

@@ -81,7 +81,7 @@ export class FolderShard implements InquiredShard {
     const progress = readProgress(journal);
     this.#options = options;
     this.#records = new ActorRecords(journal);
-    // During a rolling upgrade, the last leader may have been a release that does not maintain the index.
+    // In older data, the last run may not have maintained the index.
     this.#isIndexed =
       progress?.isBuilt === true && !progress.position && (journal.lastRun ?? progress.run) === progress.run;
     this.#handlers = {

@@ -78,7 +78,7 @@ export function referenceTo({ program, options = {} }: ProgramOptions): ProgramR
 export async function startProgram(options: StartProgramOptions): Promise<ProgramCluster> {
   checkOptions(START_OPTIONS, options);
   const { name, dataDir } = options;
-  // Up to 0.3.0, a program's folder had the bare name even if that was a built-in one.
+  // An older folder has the bare name of its program, even if that is a built-in one.
   const hasBareName =
     dataDir !== undefined && BUILT_IN_NAMES.includes(name) && readClusterFile(dataDir)?.protocol === name;
   return startProgramWith(startOnThreads, options, hasBareName ? name : storedNameOf(name));

@@ -274,7 +274,7 @@ describe('Shard', () => {
     expect((await world.until(world.system.start('list', { id }))).id).to.equal(id);
   });
 
-  it('writes a record to the format 4 client table that earlier releases cannot unpack', async () => {
+  it('marks its journal as converted with an undecodable record in the client table of format 4', async () => {
     await using world = await ShardWorld.start();
     const records = [...world.host.diskOf('0').records.from('')].filter(({ key }) => key[0] === 'client');
     expect(records).to.have.length(1);

@@ -53,7 +53,7 @@ export interface DueAttempt {
   readonly attempt: number;
   /** Undefined if a cancellation has ended the attempt, which is then only counted. */
   readonly interruptionsMax: number | undefined;
-  /** What the snapshot of a step says. It also covers short attempts, and those of earlier releases. */
+  /** What the snapshot of a step says. It also covers short attempts, and those that were stored without a start record. */
   readonly saved?: { readonly interruptions: number; readonly hasStarted: boolean };
   /** Set if the attempt was remote, and is lost. See `StartRecord.state`. */
   readonly lost?: 'unstarted' | 'started' | 'stopped' | undefined;

@@ -54,7 +54,7 @@ export function attemptsAfter(
   if (event.type !== (retry.isBackingOff ? BACK_OFF_ENDED.type : ATTEMPT_ENDED)) return snapshot;
   if (retry.isBackingOff) return { ...snapshot, retry: { ...retry, isBackingOff: false } };
   const { attempt, key, result, isInDoubt } = event as AttemptEnded;
-  // An earlier release may have stored two results for an attempt: one before a crash, and one from its rerun.
+  // An older mailbox may hold two results for an attempt: one before a crash, and one from its rerun.
   if (attempt !== retry.attempt || key !== idempotencyKey(self)) return snapshot;
   if (result.kind === 'done') return { ...snapshot, input: undefined, status: 'done', output: result.output };
   const failed = { ...snapshot, ...(isInDoubt && { isInDoubt }) };

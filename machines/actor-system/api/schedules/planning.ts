@@ -4,7 +4,7 @@ import { CLOCK_LAG_MS_MAX, type ScheduleContext, type Span } from '../../message
 import type { Schedule } from '../schedule.ts';
 
 const SPANS_MAX = 8;
-/** Release 0.4.0 has kept only its last occurrence. If that lies ahead, the clock is assumed to have been wrong this long. */
+/** A context without `taken` has only its last occurrence. If that lies ahead, the clock is assumed to have been wrong this long. */
 const UNRECORDED_MS = 86_400_000;
 
 /** Plans the first occurrence after `nowMs` that has not been due before. */
@@ -45,7 +45,7 @@ export function returnedAt({ rewoundFrom, nextAt }: ScheduleContext, nowMs: numb
   return isStale && nowMs >= rewoundFrom ? rewoundFrom : undefined;
 }
 
-/** Includes what release 0.4.0 has taken, before an upgrade or after a rollback. */
+/** Includes `lastDueAt`, which older data may have without a span in `taken`. */
 function takenOf({ taken = [], lastDueAt }: ScheduleContext, nowMs: number): readonly Span[] {
   if (lastDueAt === 0 || taken.some(([firstAt, lastAt]) => firstAt <= lastDueAt && lastDueAt <= lastAt))
     return taken;

@@ -23,7 +23,7 @@ import {
 } from './errors.ts';
 import { hasGoneBack, returnedAt, withNext, withOccurrence } from './planning.ts';
 
-/** An earlier release drops a probe, and another host may know a time zone. */
+/** A stored schedule may wait for a probe that was dropped, and another host may know a time zone. */
 const RETRY_MS = 60_000;
 /** Only `runNow` adds a run while another is open. */
 const OPEN_RUNS_MAX = 100;
@@ -128,7 +128,7 @@ function createScheduleMachine(): AnyStateMachine {
         const nowMs = gateOf(self).timeMs();
         if (nextAt === undefined || nextAt <= nowMs) return {};
         const result = planned(context, self, nowMs);
-        // Release 0.4.0 has not stored when it planned, so only the result shows that its clock was ahead.
+        // Without `plannedAt`, only the result shows that the clock was ahead.
         if (plannedAt === undefined && (result.nextAt ?? nextAt) < nextAt)
           warnOfRewind(self, nowMs, result.nextAt!);
         return result;

@@ -153,7 +153,7 @@ function deviationOf(end: Result | undefined, undeclared: Call | undefined): Dev
 
 /**
  * Deleting a call of `patched` and rolling its deploy back look the same, except that the code of a rollback has run the
- * function before. An answer without `earlierCode` was given to a run of an earlier release, so any code may be a rollback.
+ * function before. If a stored answer lacks `earlierCode`, any code may be a rollback.
  */
 function isRollback({ log, environment: { definition } }: Standstill): boolean {
   const { signature } = definition;

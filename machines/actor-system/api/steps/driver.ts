@@ -65,7 +65,7 @@ const TRANSITIONS: Readonly<Record<DriverState, readonly DriverState[]>> = {
 
 const DRIVER = Symbol.for('synod.stepsRun');
 
-/** Identifies the code that has last run a function. Earlier releases stored no signature. */
+/** Identifies the code that has last run a function. Older snapshots lack the signature. */
 type CodeLabel = { readonly [Key in 'version' | 'signature']?: FunctionCode[Key] | undefined };
 export type FunctionSnapshot = AnyMachineSnapshot & CodeLabel;
 

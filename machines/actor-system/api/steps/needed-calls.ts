@@ -21,7 +21,7 @@ function lacksOutput(step: StoredStep): step is BegunCall {
 
 /**
  * Returns the index of the last step that was the first to start after a failure, or 0. It may have compensated for any
- * earlier call. In the data of an earlier release, only the times show this.
+ * earlier call. For steps that lack `isHandled`, only the times show this.
  */
 function lastReactionOf(steps: readonly StoredStep[]): number {
   const lastStartMs = steps.at(-1)?.startedAt ?? 0;

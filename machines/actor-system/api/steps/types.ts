@@ -349,7 +349,7 @@ export interface StoredStep extends StepName {
   readonly callee?: readonly [machine: string, id: string];
   /** Set while the function owns the callee of a call that has failed. */
   readonly kept?: 'cancellable' | 'protected';
-  /** Whether the function has compensated for this `call`. Set when it handles the failure, or throws. Earlier releases omit it. */
+  /** Whether the function has compensated for this `call`. Set when it handles the failure, or throws. Older data lacks it. */
   readonly isHandled?: boolean;
   /** Set if a cancellation has aborted the code or the callee of a `running` step with an `outcome`. */
   readonly isInterrupted?: true;

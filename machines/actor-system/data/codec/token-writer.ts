@@ -243,7 +243,7 @@ function writeUtf8(out: Span, text: string, bytesMax: number): boolean {
   const assumed = end + stringHeaderBytes(text.length);
   const size = bytes.write(text, assumed, bytesMax);
   if (size !== text.length) {
-    // UTF-8 cannot represent lone surrogates, and the readers of earlier releases strip a byte order mark.
+    // UTF-8 cannot represent lone surrogates, and the stored format does not use it for text that starts with a byte order mark.
     if (text.charCodeAt(0) === BYTE_ORDER_MARK || !text.isWellFormed()) return false;
     const start = end + stringHeaderBytes(size);
     if (start !== assumed) bytes.copyWithin(start, assumed, assumed + size);

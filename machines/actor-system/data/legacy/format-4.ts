@@ -10,11 +10,7 @@ import { put, remove, TABLES } from '../records.ts';
 import { entryWrite } from '../stored-entry.ts';
 import { FORMAT_4_INCARNATION } from './format-4-names.ts';
 
-/**
- * The key of a deliberately undecodable record. A release that supports only format 4 unpacks the whole
- * `client` table first, and throws on this record. That prevents such a node from becoming leader and
- * misreading the actors during a cluster upgrade.
- */
+/** The key of the record that marks a journal as converted from format 4. Its value cannot be decoded. */
 const FENCE: JournalKey = ['client', 'format 5'];
 const TRUNCATED_LIST = Uint8Array.of(0x91);
 

@@ -6,7 +6,7 @@ import type { ShapeTable, TableShape } from './shape-table.ts';
 
 /**
  * The first property of a snapshot that can be patched. Its objects define all shapes but that of the snapshot itself.
- * Readers ignore the property, so the clients of earlier releases can read such a snapshot.
+ * Readers of a whole snapshot ignore the property.
  */
 export const SHAPES = 'shapes';
 

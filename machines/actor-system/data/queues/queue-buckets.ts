@@ -1,9 +1,9 @@
 /*
  * A waiting job is stored as overdue, so that the next run of its shard finds it. Its due time is a small number that
  * depends on its queue: the queue's *bucket*. So the table of due times groups the jobs by queue, and a restart can read those
- * of a short queue without reading a backlog. Release 0.4.0 reads the same entries as ordinary overdue ones.
+ * of a short queue without reading a backlog.
  *
- * Other actors have no bucket, because 0.4.0 would keep it when they go on to wait for another queue.
+ * Other actors have no bucket. They can go on to wait for another queue.
  */
 import { placeAmong } from '../../messages/placement.ts';
 

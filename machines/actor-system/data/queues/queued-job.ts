@@ -32,7 +32,7 @@ export interface JobStart {
 
 /**
  * Returns the state that the function of a job would report after its first macrostep, without running that. A waiting job
- * therefore has no stored form of its own, and every reader, deploy and earlier release treats it as that function.
+ * therefore has no stored form of its own, and every reader and deploy treats it as that function.
  * @param pack Adds the version, and may throw.
  */
 export function queuedStateOf(start: JobStart, pack: (saved: SavedInstance) => Uint8Array): State {

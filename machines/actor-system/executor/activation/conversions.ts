@@ -43,7 +43,7 @@ export function deliveryOf(
   if (operation.data === undefined && isInput(operation)) return { path, timer: NO_TIMER };
   const parties = isInput(operation) ? partiesOf(operation) : undefined;
   let event = data.eventOf(operation);
-  // Earlier releases let callers and other actors send this event.
+  // An older mailbox may hold this event from a caller or another actor.
   if (isStopEvent(event) && !isInput(operation)) return { path, timer: NO_TIMER };
   if (operation.kind === 'ask' && operation.requester !== undefined) {
     const replyTo = new RemoteActor(...keyOf(operation), operation.requester.path, host);

@@ -9,7 +9,7 @@ import { signatureOf } from './signatures.ts';
 interface LogicLocation {
   /** The property path, or an empty string if the logic was not found. This key is stored on disk. */
   readonly place: string;
-  /** The signature of the logic, by which it is found if it moves. Earlier releases did not store it. */
+  /** The signature of the logic, by which it is found if it moves. Older snapshots lack it. */
   readonly code?: string;
   /** The number of locations that differ from this one only in array indexes. */
   readonly peers?: number;

@@ -11,7 +11,7 @@ class BadMigrationError extends SynodError {
   }
 }
 
-/** Returns a warning for each mistake in `migrations`. They are not errors, because earlier releases accepted them. */
+/** Returns a warning for each mistake in `migrations`. They are not errors, so that a deployed module with such a mistake still starts. */
 export function checkMigrations({ machines, migrations, exported }: UserCode): BadMigrationError[] {
   const all = exported.migrations ?? {};
   if (migrations.size === 0 && !isMachine(all) && !isObjectLiteral(all))

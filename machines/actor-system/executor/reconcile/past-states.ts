@@ -10,7 +10,7 @@ export interface PastState {
   readonly path: readonly string[];
   readonly parent: PastState | undefined;
   readonly isLeaf: boolean;
-  /** Undefined if an earlier release saved the actor. */
+  /** Undefined if the snapshot lacks entry times. */
   enteredMs: number | undefined;
   declaration: Declaration;
   /** The state of the current machine that takes its place. */

@@ -53,7 +53,7 @@ export class Plan {
   timers: readonly SavedTimer[];
   lastTimer: number;
   lastChild: number;
-  /** Whether an earlier release saved a running machine without its entry times and declarations. */
+  /** Whether a running machine was saved without its entry times and declarations. */
   isLegacy = false;
   hasFunctions = false;
 

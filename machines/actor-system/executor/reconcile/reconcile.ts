@@ -55,7 +55,7 @@ export interface Reconciled {
   readonly version: string | undefined;
   /** Describes each change, as in "starts the delay 200 of 'pastDue'". */
   readonly changes: readonly string[];
-  /** The events of cancelled timers of an earlier release, whose successors may or may not have fired. */
+  /** The events of cancelled timers in a snapshot without declarations, whose successors may or may not have fired. */
   readonly lostDelays: readonly string[];
   /** The events of repeating delays that cannot start again after a skip. */
   readonly endedDelays: readonly string[];

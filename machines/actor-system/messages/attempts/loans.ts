@@ -6,8 +6,6 @@
  * 2. The shard sends a `LoanOffer`. Nothing is stored yet, so an offer without a response has no effect.
  * 3. The borrower accepts with its first status, and the shard stores the attempt as remote and as started.
  * 4. The verdict on that status lets the borrower run the code. All further messages are those of any remote attempt.
- *
- * These messages pass between releases, so only ever add fields.
  */
 
 import type { ProcessLimits } from '../../settings.ts';
@@ -26,7 +24,7 @@ export const LOAN_START_PART = 0.5;
 /** The role in the receiver's address is the name of the holder. */
 export type LoanOffer = {
   readonly type: 'loanOffer';
-  /** The id of the attempt, under the name that 0.4.0 reads. */
+  /** The id of the attempt. */
   readonly ticket: string;
   readonly queue: string;
   /** Whether a rate must learn when the code starts. */

@@ -1,7 +1,6 @@
 /*
  * The attempt of a step is remote once its shard has moved away from the executor that runs it. That executor is its holder.
- * The holder keeps sending its status, with new outputs once a verdict of the shard has acknowledged the last. These messages
- * pass between releases, so only ever append fields.
+ * The holder keeps sending its status, with new outputs once a verdict of the shard has acknowledged the last.
  */
 
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
@@ -38,7 +37,7 @@ export interface AttemptOutput {
   readonly declined?: Decline | undefined;
   /** The packed error of a loan that has thrown outside of its promise, or has blocked its thread. It fails the job, as on its owner. */
   readonly failure?: Uint8Array | undefined;
-  /** Set if the code of a loan has ended its thread. Release 0.4.0 neither sends nor reads it. */
+  /** Set if the code of a loan has ended its thread. */
   readonly crash?: WorkerEnd['reason'] | undefined;
 }
 

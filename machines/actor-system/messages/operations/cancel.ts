@@ -2,7 +2,7 @@ import { WATCHER, type Watcher } from '../addresses.ts';
 import { PLAIN } from '../format.ts';
 import { type Addressed, BARE, type Definition } from './definition.ts';
 
-/** Queues the event that cancels an actor. Unlike that event, the operation is rejected by an earlier release. */
+/** Queues the event that cancels an actor. */
 export interface CancelOperation extends Addressed {
   readonly kind: 'cancel';
   /** The invocation of a `call`. The operation then concerns only an actor that this caller has created. */

@@ -33,7 +33,7 @@ export interface Definition<Op extends Addressed, OwnRole extends Role> {
 
 export const ADDRESSED = { machine: PLAIN, id: PLAIN } as const;
 export const FOR_PATH = { ...ADDRESSED, data: PLAIN, path: PLAIN } as const;
-// The trace has the same position in every operation, where earlier releases ignore it.
+// The trace has the same position in every stored operation.
 export const TRACE_AFTER_6 = { unused6: GAP, trace: TRACE_CONTEXT } as const;
 export const TRACE_AFTER_4 = { unused4: GAP, unused5: GAP, ...TRACE_AFTER_6 } as const;
 /** The layout of an operation without fields of its own. */

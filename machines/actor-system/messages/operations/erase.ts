@@ -1,6 +1,6 @@
 import { type Addressed, BARE, type Definition } from './definition.ts';
 
-/** Deletes an actor and erases its data. It is queued as a `stop`, which an earlier release would accept without erasing. */
+/** Deletes an actor and erases its data. It is queued as a `stop` with `erases`. */
 export interface EraseOperation extends Addressed {
   readonly kind: 'erase';
 }

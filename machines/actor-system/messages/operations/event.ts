@@ -18,7 +18,7 @@ export interface EventOperation extends Addressed {
   /** A repeated request is dropped if its requester is a watcher already. */
   readonly isRepeated?: true | undefined;
   /**
-   * Makes the caller of an `ask` receive the machine's response instead of the snapshot. Earlier releases ignore it. The
+   * Makes the caller of an `ask` receive the machine's response instead of the snapshot. The
    * shard adds a `requester` when it passes the operation to an executor.
    */
   readonly wantsResponse?: true | undefined;
@@ -75,7 +75,7 @@ export const END: Definition<EndOperation, 'machine'> = {
 
 const REOPEN = 'reopen';
 
-/** Returns the operation that withdraws the failure which was reported to a `keyPath`. Earlier releases ignore it. */
+/** Returns the operation that withdraws the failure which was reported to a `keyPath`. */
 export function reopeningOf({ machine, id, path }: Watcher): EventOperation {
   return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, REOPEN] };
 }

@@ -29,7 +29,7 @@ export interface TimerOperation extends Addressed {
 /** An input that originates inside an actor between two macrosteps. */
 export type InputOperation = ChildOperation | TimerOperation;
 
-/** The receiver is a negative number, which earlier releases read as an unknown sender. */
+/** One number stores either party: the sender if it is positive, and the receiver if it is negative. */
 const PARTIES = formatOf<Parties, number>(
   ({ sender, receiver }) => sender ?? (receiver === undefined ? 0 : -receiver),
   (source) => (source > 0 ? { sender: source } : source < 0 ? { receiver: -source } : {}),

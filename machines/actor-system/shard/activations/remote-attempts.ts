@@ -369,7 +369,7 @@ export class RemoteAttempts {
       for (const attempt of attempts) {
         if (!attempt.holder.attempts.has(attempt.number)) continue;
         const actor = directory.find(attempt.key);
-        // An earlier release may have replaced the actor, without knowing of the record.
+        // In older data, the record may have outlived its actor, which another one has replaced.
         if (actor?.record?.incarnation === attempt.incarnation && actor.stops === 0) change(attempt, actor);
         else this.#drop(attempt);
         if (actor !== undefined) advance(actor);

@@ -218,7 +218,7 @@ export class StartRecords {
     }
   }
 
-  /** Deletes the records of the actors that an earlier release has finished or deleted, one actor in each turn. */
+  /** Deletes the records that older data still has for finished or deleted actors, one actor in each turn. */
   #deleteOrphans(keys: ActorKey[]): void {
     const { directory, reads, clock } = this.#options;
     let key = keys.pop();

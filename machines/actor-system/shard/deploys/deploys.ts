@@ -131,7 +131,7 @@ export class Deploys {
   /** Warns of one schedule for each removed machine, because its next occurrence may be weeks away. */
   *#checkSchedules(): Work {
     const { schedules, transaction } = this.#options;
-    // An earlier release may have stranded them.
+    // Older data may have stranded schedules.
     yield* this.#retryStranded(SCHEDULE_MACHINE);
     const removed = new Set(this.removed);
     yield* schedules.readStored((id, { definition: { machine } }) => {

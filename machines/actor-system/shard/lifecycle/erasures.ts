@@ -14,7 +14,7 @@ const REMOVALS_PER_COMMIT = 256;
 /** How often the deletion of a row that remains in the table of actors is repeated. */
 const ROW_RETRY_MS = 2000;
 
-/** A deletion removes a long log over several commits, and misses the records that an earlier release has orphaned. */
+/** A deletion removes a long log over several commits, and misses the orphaned records of older data. */
 const SWEPT_TABLES = [TABLES.emitted, TABLES.discarded, TABLES.history, TABLES.snapshot];
 
 interface ErasuresOptions {

@@ -310,7 +310,7 @@ export class Runner {
         return;
       case 'settlePause':
         actor.result = undefined;
-        // A failure since the pause has set a due time, and an earlier release may have changed the index.
+        // A failure since the pause has set a due time, and the index of older data may lack the pause.
         if (actor.record!.dueMs !== undefined || actor.summary?.status !== 'paused')
           directory.setPaused(actor, true);
         this.releaseCallers(actor);

@@ -19,7 +19,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
  * 2. When it has finished, it watches them.
  * 3. The shard of a caller ends that watch once the caller has no link to the callee.
  *
- * These are ordinary links and watches with a path of their own. A shard of an earlier release therefore ends the watch too,
+ * These are ordinary links and watches with a path of their own. The watch therefore also ends
  * when the caller finishes or is deleted.
  */
 export class KeptCallees {

@@ -117,7 +117,7 @@ export function beginRetry(
   entry.childFloor = undefined;
   mailboxes.update(entry);
   watchers.reopenKeys(actor, repeated);
-  // The failure has added this link, unless an earlier release has stored it.
+  // The failure has added this link, but older data lacks it.
   if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
   for (const response of heldResponses) if (response !== later) releaseResponse(services, actor, response);
   actor.processed = entry.sequence;

@@ -64,7 +64,7 @@ export function isGuilty({ blamed = NO_ENTRY, deaths, repeats }: Suspect, sequen
   return repeats >= REPEATS_MAX || (deaths >= DEATHS_MAX && blamed === sequence);
 }
 
-// An earlier release, which may run again, reads the unused positions. The fillers are its initial values.
+// The unused positions and their fillers are part of the stored format.
 const RUNS: Format<Runs> = tupleOf<Runs>({
   isOpen: PLAIN,
   uncleanEnds: PLAIN,

@@ -20,7 +20,7 @@ export interface Source {
 export interface StoredReply {
   readonly caller: Caller;
   readonly reply: Reply;
-  /** The actor whose data the reply holds, if any. Earlier releases did not store it. */
+  /** The actor whose data the reply holds, if any. Older records lack it. */
   readonly actor?: ActorKey | undefined;
   atMs: number;
   source?: Source | undefined;

@@ -156,8 +156,8 @@ export class EventLogs {
   }
 
   /**
-   * An earlier release drops the reference to the log when it rewrites an actor's record in a rolling upgrade. Such a
-   * log lacks the events of that time, so it must not continue.
+   * In older data, an actor's record may have lost the reference to its log. Such a log lacks the events since
+   * then, so it must not continue.
    */
   #orphanOf(actor: ActorKey): EventLog | undefined {
     const { journal } = this.#options;

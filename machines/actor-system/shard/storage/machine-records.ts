@@ -45,8 +45,8 @@ interface Reload {
 type StoredMachine = Omit<MachineRecord, 'reload'> & { readonly reloadAfter: MachineRecord['reload'] };
 
 /**
- * Precedes the stored fingerprint of a machine with attributes. An earlier release, which does not maintain them, then
- * replaces the record, so this release reindexes if it runs again.
+ * Precedes the stored fingerprint of a machine with attributes. A record without it was written without
+ * maintaining them, so the shard reindexes the machine.
  */
 const HAS_ATTRIBUTES = '+';
 

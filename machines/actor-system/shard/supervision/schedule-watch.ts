@@ -60,7 +60,7 @@ export class ScheduleWatch {
         const context = contextOf(directory.recordOf([SCHEDULE_MACHINE, id]));
         this.#note(id, context);
         if (context === undefined) continue;
-        // Release 0.4.0 has not stored when it planned.
+        // Older data lacks `plannedAt`.
         if (context.nextAt !== undefined && context.plannedAt === undefined) this.#replan(id);
         visit(id, context);
       }

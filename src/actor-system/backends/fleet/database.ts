@@ -164,7 +164,7 @@ export type InboxRow = {
   | {
       readonly kind: 'packed';
       readonly operation: Uint8Array;
-      /** These repeat what the operation says. Release 0.4.0 omits them, and not every database can encode all names. */
+      /** These repeat what the operation says. Older rows lack them, and not every database can encode all names. */
       readonly machine?: string | null;
       readonly actor?: string | null;
       /** Why the operation cannot be decrypted. */

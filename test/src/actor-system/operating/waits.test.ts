@@ -63,7 +63,7 @@ describeEachSystem('the description of a waiting actor', (open) => {
   });
 });
 
-describe('a description from a shard of an earlier release', () => {
+describe('a description without the waits of its actor', () => {
   it('names the awaited actor without the result', () => {
     const call = { snapshot: { status: 'active', target: ['peer', 'b'], 'synod.waitingAt': 'address' } };
     const packed = {

@@ -122,7 +122,7 @@ describe('a read of the inbox on PostgreSQL', () => {
     expect(unread.map(({ machine }) => machine)).to.deep.equal(['large']);
   });
 
-  it('returns the oldest rows to release 0.4.0, and if the names of machines are too many or too long', async () => {
+  it('returns the oldest rows without requests, and if the names of machines are too many or too long', async () => {
     for (const [machine, request] of [
       [`'mail'`, undefined],
       ['n', {}],

@@ -49,7 +49,7 @@ export class Callees {
     return { ...(input as Callee), ...(outlivesCancellation && { isProtected: true }) };
   }
 
-  /** Stores the callee of a call that has just begun, or that an earlier release has stored without it. */
+  /** Stores the callee of a call that has just begun, or whose stored step lacks it. */
   note(call: Call): void {
     if (!startsCallee(call)) return;
     const step = this.#log.get(call.key);

@@ -1,5 +1,5 @@
 /*
- * Needed by the data and the nodes of `bbbca7f`, and of later commits up to format 6, which have no index.
+ * Needed by the data of `bbbca7f`, and of later commits up to format 6, which have no index.
  * `Directory.setTerms` also relies on the summaries that `remember` keeps, so those must outlive this file.
  */
 import type { ActorRecord } from '../../../data/actor-record.ts';
@@ -34,7 +34,7 @@ interface IndexRepairOptions {
 
 /**
  * Indexes, in the background, the actors that a release without an index has stored. That is necessary after an
- * upgrade, and whenever such a release may have been the leader in between, as during a rolling upgrade.
+ * upgrade, and whenever such a release may have written the data between two runs that have one.
  */
 export class IndexRepair {
   readonly #options: IndexRepairOptions;

@@ -20,7 +20,7 @@ const DELIVERY = { bytesMax: 1024 * 1024, pauseMs: 50 };
 /** Without notifications, the member polls after a part of the time for which it has seen no parcel. */
 const POLL = { partOfSilence: 0.25, msMin: 1, msMax: 100 };
 
-/** What members send each other. Processes of different releases must agree on it, so only ever append fields. */
+/** What members send each other. */
 export type Item =
   /** `from` is the node part of the sender's address. */
   | { readonly kind: 'toShard'; readonly shard: number; readonly from: string; readonly frame: Uint8Array }

@@ -53,7 +53,7 @@ export function operationOf(row: InboxRow, validator?: Validator): Operation {
   try {
     if (row.kind === 'packed' && row.problem !== undefined) {
       try {
-        // A plain row of an earlier release still names its actor, by which an erasure finds the dead letter.
+        // An unencrypted row still names its actor, by which an erasure finds the dead letter.
         unpacked(row.operation, labels);
       } catch {}
       throw new Error(row.problem);

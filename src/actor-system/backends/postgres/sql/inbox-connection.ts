@@ -87,7 +87,7 @@ export class InboxConnection {
     return this.#counting;
   }
 
-  /** Resolves with what the processes have stored about themselves. Earlier releases have stored less. */
+  /** Resolves with what the processes have stored about themselves. An older schema has fewer columns. */
   async processes(): Promise<Pick<ProcessDescription, 'id' | 'host' | 'pid' | 'version'>[]> {
     const rows = await this.#whenIdle(() =>
       this.#read<{

@@ -74,8 +74,8 @@ END $owner$;`;
 
 /**
  * Returns the query for the result of `exchange`, as JSON. It is one statement, so that the rows and what is left agree. It
- * uses the variables `inbox_shards`, `read_at`, `read_place` and `requests`, which has the requests by shard. Release 0.4.0
- * passes none, and gets the oldest rows.
+ * uses the variables `inbox_shards`, `read_at`, `read_place` and `requests`, which has the requests by shard. Without
+ * requests, it returns the oldest rows.
  */
 export function readInboxesSql(s: string): string {
   const oldest = (condition: string, countMax: string): string =>

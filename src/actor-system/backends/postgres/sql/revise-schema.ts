@@ -12,7 +12,7 @@ const RISKS = [
 
 /**
  * Adds the missing revisions to a schema of the current version. Returns a warning if that is not possible now. A process
- * runs nevertheless, as the previous release has.
+ * also runs without them.
  */
 export async function reviseSchema(
   connection: Pick<Connection, 'query'>,

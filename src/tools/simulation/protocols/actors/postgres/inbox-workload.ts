@@ -24,7 +24,7 @@ const PAUSE_MS_MAX = 250;
 /** Long enough for a shard to read the rows of a later transaction first. */
 const OPEN_MS_MAX = 700;
 const ROLLBACK_PROBABILITY = 0.2;
-/** The share of the transactions that a client of release 0.4.0 writes. */
+/** The share of the transactions whose rows lack labels, as the rows in an older inbox do. */
 const UNLABELLED_PROBABILITY = 0.1;
 /** With a larger page, a backlog of several pages would slow down the simulation. */
 const BACKLOG = { pages: 3, pageRowsMax: 3 };

@@ -12,7 +12,7 @@ export class SimulatedTransaction implements SqlTransaction {
   readonly #isLabelled: boolean;
   readonly #rows: InboxRow[] = [];
 
-  /** @param isLabelled False for a client of release 0.4.0, whose packed rows do not name their actors. */
+  /** @param isLabelled False for packed rows that do not name their actors, as in an older inbox. */
   constructor(server: SimulatedServer, isLabelled = true) {
     this.#server = server;
     this.#isLabelled = isLabelled;
