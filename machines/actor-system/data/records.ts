@@ -65,7 +65,7 @@ export const TABLES = {
   notice: 'notice',
   /** `[]`: the number of the last notice that a client has reported. */
   reported: 'reported',
-  /** `[]`: the number of runs in which the shard has exchanged permits with other shards. */
+  /** `[]`: unused. The name stays reserved, because a journal may still have this record. */
   permitEpoch: 'permitEpoch',
   /** `[]`: the epoch of the last run in which the shard has exchanged notes of the limiter with other shards. */
   quotaEpoch: 'quotaEpoch',

@@ -176,32 +176,6 @@ export interface Forward extends Numbered {
 }
 export type Forwarded = { readonly type: 'forwarded'; readonly run: number; readonly upTo: number };
 
-/** Reports to the coordinator of a semaphore how many permits the sending shard holds and needs. */
-export type PermitDemand = {
-  readonly type: 'permitDemand';
-  /** The name of the semaphore. */
-  readonly pool: string;
-  /** The epoch of the sender, and the latest epoch of the home shard that it knows. */
-  readonly epoch: number;
-  readonly homeEpoch: number;
-  /** Orders the demands of one epoch. */
-  readonly number: number;
-  readonly limit: number;
-  readonly waiting: number;
-  readonly held: number;
-  /** The total number of permits that the sender has received in these two epochs. */
-  readonly received: number;
-};
-/** Carries the total number of permits granted in these two epochs. The receiver responds with its demand. */
-export type PermitGrant = {
-  readonly type: 'permitGrant';
-  /** The name of the semaphore. */
-  readonly pool: string;
-  readonly epoch: number;
-  readonly homeEpoch: number;
-  readonly granted: number;
-};
-
 /**
  * A snapshot or an emitted event that a macrostep produces for subscribers. Notifications are delivered in order.
  */
@@ -333,9 +307,7 @@ export type ToShard =
   | Forward
   | Forwarded
   | FifoNotes
-  | AttemptStatus
-  | PermitDemand
-  | PermitGrant;
+  | AttemptStatus;
 export type FromShard =
   | SessionOpened
   | Submitted

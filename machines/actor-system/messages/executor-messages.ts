@@ -307,8 +307,7 @@ export interface Claim {
   /** Identifies the limit, and the key if there is one, within the system. */
   readonly semaphore: string;
   readonly concurrencyMax: number;
-  /** Set if the logic has more than a `concurrencyMax`. */
-  readonly demand?: Omit<Demand, 'concurrencyMax'> | undefined;
+  readonly demand: Omit<Demand, 'concurrencyMax'>;
   /** Whether an earlier activation may have run the attempt. */
   readonly mayHaveRun?: boolean | undefined;
   /** See `SavedPlace`. */

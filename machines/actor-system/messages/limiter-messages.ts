@@ -58,20 +58,19 @@ export type FifoNote =
       Route & {
         readonly kind: 'opened';
         readonly ticket: number;
-        /** The name of the semaphore. */
-        readonly pool: string;
+        readonly semaphore: string;
         readonly state: 'waiting' | 'granted' | 'started';
         /** The place of the attempt in its queue. */
         readonly sinceMs: number;
         /** Makes a waiting ticket a placeholder. See `Semaphore`. */
-        readonly isMoving?: true;
+        readonly isPlaceholder?: true;
         /** The machine of the actor, if the ticket is for a declared queue, and may have the place of the actor's start. */
         readonly startOf?: string;
       })
   | {
       readonly kind: 'granted';
       readonly ticket: number;
-      readonly hasRate?: boolean;
+      readonly hasRate: boolean;
       readonly borrower?: string;
     }
   | { readonly kind: 'started'; readonly ticket: number }
@@ -81,7 +80,7 @@ export type FifoNote =
   | (EarlierStarts & { readonly kind: 'flush'; readonly number: number })
   /** A shard with a backlog responds early. `pendingMs` is then the earliest place that a remaining start can have. */
   | { readonly kind: 'flushed'; readonly queue: string; readonly number: number; readonly pendingMs?: number }
-  /** Like `complete`, but the jobs in these buckets are still missing. Only a shard that has set `readsListed` gets it. */
+  /** Like `complete`, but the jobs in these buckets are still missing. */
   | {
       readonly kind: 'listed';
       readonly declared?: RankedQueues | undefined;
@@ -89,13 +88,13 @@ export type FifoNote =
     }
   /**
    * Follows the tickets that the sender had when it learned the epoch of the receiver. It is repeated with the sender's
-   * declarations once those are known. A coordinator of 0.4.0 sends `flush` only to a shard that has set `canFlush`.
+   * declarations once those are known.
    */
-  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined; readonly canFlush: true };
+  | { readonly kind: 'complete'; readonly declared?: RankedQueues | undefined };
 
 /** Carries the notes that the receiver has not acknowledged, and acknowledges those of the receiver. */
 export type FifoNotes = {
-  readonly type: 'quotaNotes';
+  readonly type: 'fifoNotes';
   /** The epoch of the sender, and the latest epoch of the receiver that it knows, or 0. */
   readonly epoch: number;
   readonly peerEpoch: number;
@@ -103,6 +102,4 @@ export type FifoNotes = {
   readonly offset: number;
   readonly received: number;
   readonly notes: readonly FifoNote[];
-  /** Release 0.4.0 lacks this field, and does not know the note `listed`. */
-  readonly readsListed?: true;
 };

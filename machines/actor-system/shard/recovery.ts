@@ -37,7 +37,6 @@ const RECOVERED_TABLES = [
 const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.indexed],
   [TABLES.reported],
-  [TABLES.permitEpoch],
   [TABLES.quotaEpoch],
   [TABLES.partitions],
   [TABLES.offsetFloor],

@@ -57,9 +57,7 @@ const WORK = [
   'inquire',
   'readEvents',
   'readInbox',
-  'permitDemand',
-  'permitGrant',
-  'quotaNotes',
+  'fifoNotes',
   'attemptStatus',
   'backupRequest',
 ] as const;

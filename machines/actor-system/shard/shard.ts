@@ -298,9 +298,7 @@ export class Shard {
       case 'forwarded':
         outbox.acknowledge(nodeOf(message.from), message);
         return;
-      case 'permitDemand':
-      case 'permitGrant':
-      case 'quotaNotes':
+      case 'fifoNotes':
         limiter.receive(nodeOf(message.from), message);
         return;
       case 'attemptStatus':

@@ -28,7 +28,7 @@ export function claimOf(request: Claimed, place: SavedPlace, locate: () => strin
   const { key, priority } = queue === undefined ? request : place;
   const name = queue ?? limitName ?? locate();
   const label = { name, step, key: shortened(key) };
-  const claimFor = (semaphore: string, demand?: Claim['demand']): Claim => ({
+  const claimFor = (semaphore: string, demand: Claim['demand']): Claim => ({
     attemptId,
     semaphore,
     concurrencyMax,
@@ -49,7 +49,6 @@ export function claimOf(request: Claimed, place: SavedPlace, locate: () => strin
       ...ordered,
       total: { ...request.total, pool: semaphoreNameOf(prefix) },
     });
-  if ((key ?? rate ?? limitName ?? priority) === undefined) return claimFor(prefix);
   return claimFor(semaphoreNameOf(prefix, key), { rate, ...ordered });
 }
 

@@ -219,7 +219,7 @@ export class InstanceAttempts implements DurableAttemptHost {
 
   /** Returns the declared queue in which an attempt has a claim, if any. */
   queueOf(attemptId: string): string | undefined {
-    return this.#requests.get(attemptId)?.claim.demand?.queue;
+    return this.#requests.get(attemptId)?.claim.demand.queue;
   }
 
   /** Starts the attempt with this id. Returns false if it was cancelled while the permit was in flight. */

@@ -25,8 +25,6 @@ interface Channel {
   received: number;
   /** The value of `received` in the last message. */
   confirmed: number;
-  /** See `FifoNotes`. */
-  readsListed?: true | undefined;
 }
 
 interface ChannelListener {
@@ -71,10 +69,6 @@ export class FifoChannels {
     return this.#channels.keys();
   }
 
-  readsListed(node: string): boolean {
-    return this.#channelTo(node).readsListed === true;
-  }
-
   connectAll(): void {
     for (const node of this.#options.nodes) if (node !== this.#options.node) this.#channelTo(node);
   }
@@ -86,13 +80,12 @@ export class FifoChannels {
     this.#hasChanged = true;
   }
 
-  receive(node: string, { epoch, peerEpoch, offset, received, notes, readsListed }: FifoNotes): void {
+  receive(node: string, { epoch, peerEpoch, offset, received, notes }: FifoNotes): void {
     let channel = this.#channelTo(node);
     if (epoch < channel.epoch) return;
     if (epoch > channel.epoch) {
       this.#due.delete(channel);
       channel = this.#open(node, epoch);
-      channel.readsListed = readsListed;
       this.#listener.connected(node);
     }
     this.#hasChanged = true;
@@ -125,14 +118,13 @@ export class FifoChannels {
       channel.confirmed = received;
       if (hasUnsent) channel.sent = offset + count;
       const notes = hasUnsent ? unacknowledged.slice(0, count) : [];
-      const epochs = { epoch: this.#epoch, peerEpoch };
       const message: FifoNotes = {
-        type: 'quotaNotes',
-        ...epochs,
+        type: 'fifoNotes',
+        epoch: this.#epoch,
+        peerEpoch,
         offset,
         received,
         notes,
-        readsListed: true,
       };
       this.#options.transaction.send(addressOf(node, SHARD), message);
     }

@@ -1,7 +1,7 @@
 import { QueueDelayedError } from '../../api/errors.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { attemptIdOf } from '../../messages/executor-messages.ts';
-import { type FifoNote, type FifoNotes, hasRate } from '../../messages/limiter-messages.ts';
+import type { FifoNote, FifoNotes } from '../../messages/limiter-messages.ts';
 import { type RankedQueues, semaphoreOfQueue } from '../../messages/queues.ts';
 import { FifoChannels } from './fifo-channels.ts';
 import { FifoCoordinator } from './fifo-coordinator.ts';
@@ -11,7 +11,6 @@ import {
   isDeclinedAs,
   isSent,
   type OnGranted,
-  type PermitClient,
   type PermitRequest,
   processOf,
 } from './permit-request.ts';
@@ -41,8 +40,11 @@ interface Ticket {
   state: 'waiting' | 'granted' | 'started';
 }
 
-/** Sends each change of a request to the coordinator, which queues the waiters of all shards. */
-export class FifoClient implements PermitClient {
+/**
+ * Sends each change of a request to its coordinator, which queues the waiters of all shards. Also hosts the coordinator
+ * of this shard's semaphores.
+ */
+export class FifoClient {
   readonly #options: ProtocolOptions;
   readonly #channels: FifoChannels;
   readonly #coordinator: FifoCoordinator;
@@ -136,6 +138,7 @@ export class FifoClient implements PermitClient {
     this.#announce(ticket);
   }
 
+  /** Records that the attempt has started, or may have. Only a rate depends on this. */
   noteStarted(request: PermitRequest): void {
     const ticket = this.#byRequest.get(request)!;
     if (ticket.state !== 'granted') return;
@@ -158,14 +161,15 @@ export class FifoClient implements PermitClient {
     this.#channels.receive(from, message);
   }
 
+  /** Processes the changes of this turn, and calls `granted` for each request that gets a permit. */
   advance(granted: OnGranted): void {
     const mayGrant = this.#unlisted !== undefined;
     if (mayGrant) this.#announceListed();
     do {
       this.#flushes.advance();
       if (mayGrant)
-        this.#coordinator.grant(({ node, number, borrower }, isCounted) =>
-          this.#sendPermit(node, number, isCounted, borrower),
+        this.#coordinator.grant(({ node, number, borrower }, hasRate) =>
+          this.#sendPermit(node, number, hasRate, borrower),
         );
       for (const [ticket, grant] of this.#granted) {
         this.#granted.delete(ticket);
@@ -183,27 +187,21 @@ export class FifoClient implements PermitClient {
       if (this.#informed.has(node)) continue;
       const declared = this.#declaredFor(node);
       if (this.hasAllWaiters) {
-        this.#channels.push(node, { kind: 'complete', declared, canFlush: true });
+        this.#channels.push(node, { kind: 'complete', declared });
         this.#incomplete.delete(node);
         continue;
       }
-      if (this.#channels.readsListed(node))
-        this.#channels.push(node, { kind: 'listed', declared, unlisted: this.#unlisted! });
+      this.#channels.push(node, { kind: 'listed', declared, unlisted: this.#unlisted! });
       this.#informed.add(node);
     }
   }
 
-  #sendPermit(node: string, ticket: number, isCounted: boolean, borrower: string | undefined): void {
+  #sendPermit(node: string, ticket: number, hasRate: boolean, borrower: string | undefined): void {
     const { node: self, origin, transaction } = this.#options;
     const send = (): void =>
-      this.#send(node, {
-        kind: 'granted',
-        ticket,
-        ...(isCounted && { hasRate: true }),
-        ...(borrower && { borrower }),
-      });
+      this.#send(node, { kind: 'granted', ticket, hasRate, ...(borrower && { borrower }) });
     // Like a message to another shard, the permit must wait until the rate has counted it on disk.
-    if (node === self && origin === 0 && isCounted) transaction.afterDurable(send);
+    if (node === self && origin === 0 && hasRate) transaction.afterDurable(send);
     else send();
   }
 
@@ -222,7 +220,7 @@ export class FifoClient implements PermitClient {
     this.#send(coordinator, {
       kind: 'opened',
       ticket: number,
-      pool: semaphore,
+      semaphore,
       state,
       ...limits,
       sinceMs,
@@ -230,7 +228,7 @@ export class FifoClient implements PermitClient {
       ...(processMax !== undefined && { processMax }),
       ...(job !== undefined && { job }),
       ...(unfit && { unfit }),
-      ...(isPlaceholder && { isMoving: true }),
+      ...(isPlaceholder && { isPlaceholder }),
       ...(isFirst && { startOf: machineOf(request.key) }),
     });
   }
@@ -244,7 +242,7 @@ export class FifoClient implements PermitClient {
     if (note.kind === 'granted') {
       const ticket = this.#byNumber.get(note.ticket);
       if (ticket === undefined) return;
-      const grant = { hasRate: note.hasRate ?? hasRate(ticket.request.limits), borrower: note.borrower };
+      const grant = { hasRate: note.hasRate, borrower: note.borrower };
       ticket.state = grant.hasRate ? 'granted' : 'started';
       this.#granted.set(ticket, grant);
       return;

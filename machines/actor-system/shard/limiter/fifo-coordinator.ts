@@ -250,7 +250,7 @@ export class FifoCoordinator {
     const { ticket: number, state, concurrencyMax, rate, priority, total, queue } = note;
     const { process, processMax, job, unfit } = note;
     const { sinceMs } = note;
-    const semaphore = this.#semaphoreOf(note.pool, rate, this.#totalOf(note));
+    const semaphore = this.#semaphoreOf(note.semaphore, rate, this.#totalOf(note));
     semaphore.declared?.keys.add(semaphore);
     const ticket = {
       node,
@@ -269,7 +269,7 @@ export class FifoCoordinator {
     const tickets = this.#tickets.get(node) ?? new Map();
     tickets.set(number, ticket);
     this.#tickets.set(node, tickets);
-    if (note.isMoving) semaphore.reserve(ticket);
+    if (note.isPlaceholder) semaphore.reserve(ticket);
     else if (state === 'waiting') this.#enqueue(ticket, note.startOf);
     else semaphore.hold(ticket, queue !== undefined);
     // The stored windows have this start already, at least as a pending one.

@@ -7,7 +7,6 @@ import { bucketOf, isBucket } from '../../data/queues/queue-buckets.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { Decline } from '../../messages/attempts/remote-attempts.ts';
-import type { PermitDemand, PermitGrant } from '../../messages/client-messages.ts';
 import { type Claim, childOfAttempt, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { PackedDescription } from '../../messages/inquiries.ts';
 import { labelOfSemaphore } from '../../messages/legacy/semaphore-names.ts';
@@ -16,7 +15,6 @@ import type { QueueList, RankedQueues } from '../../messages/queues.ts';
 import type { RankOf } from '../executors/ranks.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { Census } from './census.ts';
-import { CountingClient } from './counting-client.ts';
 import { FifoClient } from './fifo-client.ts';
 import {
   changeState,
@@ -27,7 +25,6 @@ import {
   keptPermitOf,
   type OnGranted,
   type Permit,
-  type PermitClient,
   type PermitRequest,
   processOf,
   WAITING,
@@ -106,14 +103,9 @@ interface LimiterOptions
  * system, and an attempt runs only while it holds a permit of that semaphore.
  *
  * Executors report the attempts that need a permit as claims. This class turns each claim into a request to the
- * semaphore's coordinator, which is the shard that its name hashes to, and passes the permit to the executor. One of
- * two protocols carries the request:
- *
- * - Logic with any option but `concurrencyMax`, or a step, uses `FifoClient`. It sends each request over `FifoChannels` to
- *   `FifoCoordinator`, which serves the waiters in order. `RateRecords` stores the sliding window of each rate.
- * - Other logic uses `CountingClient`. It sends only the number of its waiters to `CountingCoordinator`, which
- *   serves the shards round-robin. Release 0.4.0 uses this protocol for such logic, and the protocols share no
- *   permits, so changing it would allow twice the limit during a rolling deploy.
+ * semaphore's coordinator, which is the shard that its name hashes to, and passes the permit to the executor.
+ * `FifoClient` sends each request over `FifoChannels` to `FifoCoordinator`, which serves the waiters in order.
+ * `RateRecords` stores the sliding window of each rate.
  *
  * No message cancels a request. Each state that an executor reports lists all claims of the actor, and {@link update}
  * releases the requests whose claims are gone, whether their steps have finished or were cancelled.
@@ -125,13 +117,12 @@ interface LimiterOptions
  * Only the permits of remote attempts are stored, so none can leak in a crash. Instead, an actor with claims is stored as
  * overdue since it began to wait, and a job under the bucket of its queue. The next run of the shard makes its requests again from a `StoredWaiter`, or else
  * loads the actor, which then reports its claims. Each run has a higher epoch, which invalidates the messages of earlier
- * runs. A protocol stores its epoch on first use, so a system without limits stores nothing.
+ * runs. The epoch is stored on first use, so a system without limits stores nothing.
  */
 export class Limiter {
   readonly queues: QueueRecords;
   readonly census: Census;
   readonly #options: LimiterOptions;
-  readonly #counting: CountingClient;
   readonly #fifo: FifoClient;
   readonly #rates: RateRecords;
   readonly #routes: Routes;
@@ -163,7 +154,6 @@ export class Limiter {
     this.#routes = new Routes(options);
     this.queues = new QueueRecords(shared, this.#routes);
     this.#rates = new RateRecords(shared, this.queues);
-    this.#counting = new CountingClient(shared);
     this.#fifo = new FifoClient(shared, this.#rates, this.queues, this.#routes);
     this.census = new Census({
       ...options,
@@ -178,9 +168,8 @@ export class Limiter {
       options.lending.onChange = () => this.#fifo.isInUse && options.clock.requestTurn();
   }
 
-  receive(node: string, message: PermitDemand | PermitGrant | FifoNotes): void {
-    if (message.type === 'quotaNotes') this.#fifo.receive(node, message);
-    else this.#counting.receive(node, message);
+  receive(node: string, message: FifoNotes): void {
+    this.#fifo.receive(node, message);
   }
 
   /** Notes the queues that an executor of this shard has described. */
@@ -284,17 +273,15 @@ export class Limiter {
 
   /** Takes over the permit of a remote attempt, which an earlier run has started. Call it before the first {@link grant}. */
   adopt(key: ActorKey, attemptId: string, { grantedMs, ...held }: HeldPermit): RemotePermit {
-    const client = this.#fifo;
     const request: PermitRequest = {
       ...held,
       key,
       attemptId,
-      client,
       label: held.label ?? labelOfSemaphore(held.semaphore),
       mayHaveRun: true,
       state: { kind: 'sent', permit: { grantedMs, hasRate: false } },
     };
-    client.acquire(request);
+    this.#fifo.acquire(request);
     return this.#keep(request);
   }
 
@@ -340,7 +327,7 @@ export class Limiter {
     const requests = this.#retain(actor, (request) => {
       const claim = added.get(request.attemptId);
       if (claim !== undefined && claim.semaphore !== request.semaphore) this.#noteReplaced(request);
-      if (claim === undefined || claim.demand?.queue !== request.limits.queue) return false;
+      if (claim === undefined || claim.demand.queue !== request.limits.queue) return false;
       // The machine is a job now, but this run keeps `previous` code, which no borrower would accept.
       if (request.job !== undefined && !claim.isJob && !isSent(request)) return false;
       request.mayBeJob = claim.isJob === true;
@@ -363,21 +350,15 @@ export class Limiter {
       return dueMs;
     }
     for (const claim of added.values()) {
-      // Release 0.2.0 has stored the exact place only with the due time.
+      // If the snapshot lacks the exact place, only the stored waiter has it.
       const stored = isStored ? earlier.find(({ attemptId }) => attemptId === claim.attemptId) : undefined;
       const { sinceMs } = stored ?? claim;
-      const client = claim.demand === undefined ? this.#counting : this.#fifo;
       const unfit = unfitAfter(this.#adoptedOf(actor.name, claim.attemptId));
       const requested = { ...requestedBy(claim), sinceMs, mayBeJob: claim.isJob === true, unfit };
-      requests.push(this.#acquire(actor.key, requested, client, claim.mayHaveRun === true));
+      requests.push(this.#acquire(actor.key, requested, claim.mayHaveRun === true));
     }
     this.#claimants.set(actor.name, { requests, timerMs: dueMs });
-    const queued = requests.filter(({ client }) => client === this.#fifo);
-    // The requests of the counting protocol are not stored, so the next run must load an actor that has any.
-    actor.claimsNote = claimsNoteOf({
-      requests: queued,
-      timerMs: queued.length < requests.length ? ALWAYS_DUE : dueMs,
-    });
+    actor.claimsNote = claimsNoteOf({ requests, timerMs: dueMs });
     for (const request of requests) this.#send(actor, request);
     // A job has no other request.
     const queue = requests[0]?.mayBeJob ? requests[0].limits.queue : undefined;
@@ -403,7 +384,7 @@ export class Limiter {
 
   noteStarted({ name }: ManagedActor, attemptId: string): void {
     const request = this.#claimants.get(name)?.requests.find((other) => other.attemptId === attemptId);
-    if (request?.state.kind === 'sent') request.client.noteStarted?.(request);
+    if (request?.state.kind === 'sent') this.#fifo.noteStarted(request);
   }
 
   /** Releases the permit of an attempt once its result is stored. An actor with many claims reports them only now and then. */
@@ -424,7 +405,7 @@ export class Limiter {
     // An actor that is evicted, or has lost its executor, keeps its places.
     const kept = this.#retain(actor, (request) => {
       // The executor may have exited before it could report the start.
-      if (isSent(request)) request.client.noteStarted?.(request);
+      if (isSent(request)) this.#fifo.noteStarted(request);
       return state === 'evicted' && request.state.kind !== 'released';
     });
     if (!kept.every((request) => isWaiting(request) || request.state.kind === 'unloading'))
@@ -459,7 +440,6 @@ export class Limiter {
       const actor = actors.load(request.key);
       if (actor?.state === 'running') this.#send(actor, request);
     };
-    this.#counting.advance(granted);
     fifo.advance(granted);
     if (fifo.hasAllWaiters) this.#checkStored(actors);
     for (const request of this.#toLend) {
@@ -536,8 +516,8 @@ export class Limiter {
 
   /** Replaces a request with a waiting one. The new request is made first, so that the coordinator never sees the place empty. */
   #requeue(request: PermitRequest): PermitRequest {
-    const { key, client, mayHaveRun } = request;
-    const waiting = this.#acquire(key, request, client, mayHaveRun || isSent(request));
+    const { key, mayHaveRun } = request;
+    const waiting = this.#acquire(key, request, mayHaveRun || isSent(request));
     this.#release(request, waiting);
     return waiting;
   }
@@ -555,13 +535,13 @@ export class Limiter {
     // An actor with a remote attempt is loaded anyway.
     if (unheld.length === 0) return;
     // The earlier run may have granted a permit without storing that, so each attempt may have run, even after a clean move.
-    const requests = unheld.map((request) => this.#acquire(key, request, this.#fifo, true));
+    const requests = unheld.map((request) => this.#acquire(key, request, true));
     this.#claimants.set(name, { requests, timerMs: waiter.timerMs, isStored: true });
     this.park({ key, name }, actors.wake);
     this.#stored.check(key, requests);
   }
 
-  #acquire(key: ActorKey, requested: Requested, client: PermitClient, mayHaveRun: boolean): PermitRequest {
+  #acquire(key: ActorKey, requested: Requested, mayHaveRun: boolean): PermitRequest {
     const { attemptId, semaphore, limits, sinceMs, label, mayBeJob = true, unfit } = requested;
     const {
       process,
@@ -576,7 +556,6 @@ export class Limiter {
       limits,
       sinceMs,
       label,
-      client,
       process,
       processMax,
       job,
@@ -586,7 +565,7 @@ export class Limiter {
       mayHaveRun,
       state: WAITING,
     };
-    client.acquire(request);
+    this.#fifo.acquire(request);
     return request;
   }
 
@@ -634,7 +613,7 @@ export class Limiter {
     if (kind === 'released') return;
     if (kind === 'sent' && permit.grantedMs !== undefined)
       this.census.observe('queueRun', request, permit.grantedMs);
-    request.client.release(request);
+    this.#fifo.release(request);
     changeState(request, { kind: 'released', permit, successor });
   }
 }

@@ -67,23 +67,11 @@ export interface PermitRequest extends Route {
   readonly isPlaceholder?: boolean;
   /** Whether an earlier activation may have run the attempt. */
   readonly mayHaveRun: boolean;
-  readonly client: PermitClient;
   /** Only {@link changeState} changes it. */
   readonly state: RequestState;
   /** A load corrects these two, which the journal may not have. For `mayBeJob`, see `Routes.routeOf`. */
   label: JobLabel;
   mayBeJob?: boolean | undefined;
-}
-
-/** A shard's side of one protocol. It also hosts the coordinators that the shard runs for that protocol. */
-export interface PermitClient {
-  acquire(request: PermitRequest): void;
-  /** Records that the attempt has started, or may have. Only a rate depends on this. */
-  noteStarted?(request: PermitRequest): void;
-  /** Withdraws a waiting request, or releases the permit of a granted one. */
-  release(request: PermitRequest): void;
-  /** Processes the messages and changes of this turn, and calls `granted` for each request that gets a permit. */
-  advance(granted: OnGranted): void;
 }
 
 export type OnGranted = (request: PermitRequest, grant: Grant) => void;

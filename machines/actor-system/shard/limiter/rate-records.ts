@@ -22,8 +22,8 @@ interface RateRecord {
   /** The time of the record's entry in the `rateDue` table. */
   readonly dueMs: number;
   /**
-   * The semaphore that determines the coordinator: the total, or this one if it has none. Release 0.2.0 stored neither
-   * this nor the other periods.
+   * The semaphore that determines the coordinator: the total, or this one if it has none. A record may lack
+   * both this and the other periods.
    */
   readonly root?: string | undefined;
   readonly others?: readonly Period[];
@@ -57,7 +57,7 @@ export function firstRateDueMs(journal: JournalView): number | undefined {
 }
 
 export interface RestoredRate {
-  /** Undefined if release 0.2.0 has stored the window under a hash. */
+  /** Undefined if the record lacks its root, and the name of its semaphore is a hash. */
   readonly root: string | undefined;
   readonly writes: readonly JournalWrite[];
 }

@@ -3,10 +3,12 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { machinesOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorSettings } from '../../../../machines/actor-system/settings.ts';
+import { Limiter } from '../../../../machines/actor-system/shard/limiter/limiter.ts';
 import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { driverOf } from '../../../drive.ts';
 import { moduleBeside } from '../../../files.ts';
+import { patch } from '../../../src/tools/simulation/support/actor-bugs.ts';
 import * as machines from './retry-machines.ts';
 
 const { service, HOUR_MS } = machines;
@@ -212,7 +214,7 @@ describe('children that XState no longer tracks', () => {
 
 describe('concurrencyMax in an actor system', () => {
   for (const isDurable of [true, false])
-    it(`is shared by all threads and machines of ${isDurable ? 'a durable' : 'an in-memory'} system`, async () => {
+    it(`is shared in order by all threads and machines of ${isDurable ? 'a durable' : 'an in-memory'} system`, async () => {
       await using world = await open({ shards: 3, isDurable });
       const ids = [...'abcdefgh'];
       for (const [index, id] of ids.entries()) await world.start(index % 2 ? 'limited' : 'hasty', id);
@@ -221,7 +223,7 @@ describe('concurrencyMax in an actor system', () => {
         world.calls[index]!.resolve('receipt');
         await world.pass();
       }
-      expect(world.inputs()).to.have.members(ids);
+      expect(world.inputs()).to.deep.equal(ids);
     });
 
   it('is not shared between systems', async () => {
@@ -245,6 +247,28 @@ describe('concurrencyMax in an actor system', () => {
       await world.pass(EVICTED_MS);
     }
     expect(world.inputs().join('')).to.equal('zddcba');
+  });
+
+  it('serves waiters in order if their due times were stored without a claims note', async () => {
+    await using world = await open();
+    {
+      const { update } = Limiter.prototype;
+      using _withoutNotes = patch(Limiter.prototype, {
+        update(this: Limiter, actor, claims, dueMs) {
+          const overdueMs = update.call(this, actor, claims, dueMs);
+          actor.claimsNote = undefined;
+          return overdueMs;
+        },
+      });
+      for (const id of 'zdcba') await world.start('limited', id);
+    }
+    await world.restart();
+    for (const count of [2, 3, 4, 5]) {
+      expect(world.calls).to.have.length(count);
+      world.calls.at(-1)!.resolve('receipt');
+      await world.pass();
+    }
+    expect(world.inputs().join('')).to.equal('zzdcba');
   });
 
   it('fires the timer of an evicted actor that is waiting for a permit', async () => {

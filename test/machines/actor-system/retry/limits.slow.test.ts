@@ -138,7 +138,7 @@ describe('limits per key and rates in an actor system', () => {
     await world.system.advance(1000);
     let frames = 0;
     world.host.watchFrames((frame) => {
-      if (Buffer.from(frame).includes('quotaNotes')) frames += 1;
+      if (Buffer.from(frame).includes('fifoNotes')) frames += 1;
     });
     await world.system.advance(HOUR_MS);
     expect(frames).to.equal(0);

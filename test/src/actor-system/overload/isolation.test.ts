@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { pause } from '../../../../actors/core/world.ts';
 import { bucketOf } from '../../../../machines/actor-system/data/queues/queue-buckets.ts';
 import { uniqueName } from '../../../../machines/actor-system/messages/addresses.ts';
-import { FifoChannels } from '../../../../machines/actor-system/shard/limiter/fifo-channels.ts';
 import { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
 import { UnloadedMailboxes } from '../../../../machines/actor-system/shard/state/unloaded-mailboxes.ts';
 import { WakeUps } from '../../../../machines/actor-system/shard/timers/wake-ups.ts';
@@ -55,33 +54,27 @@ describe('the backlog of a queue', () => {
   useMachines({ bulkJob, tally, urgentJob });
 
   for (const mode of ['postgres', 'durable'] as const)
-    for (const isBesideOld of [false, true])
-      it(`${isBesideOld ? 'holds up other queues after a restart only beside 0.4.0' : 'holds up no other queue after a restart'}: ${mode}`, () =>
-        simulate(mode, async (world, system) => {
-          const wait = (ms: number) => pause(world.host.clock, ms);
-          for (const name of ['bulk', 'urgent']) await system.queue(name).pause(WAIT);
-          await system.enqueue('bulkJob', jobsOf(40), WAIT);
-          const urgent = await system.enqueue('urgentJob', jobsOf(4), WAIT);
-          await wait(1000);
-          const done = async (machine: string) =>
-            (await system.count({ machine, status: 'done' }, WAIT)).total;
-          {
-            using _stall = stallBulkJobs();
-            using _old = patch(FifoChannels.prototype, isBesideOld ? { readsListed: () => false } : {});
-            for (const node of world.host.nodes) await world.group.crash(Number(node));
-            for (const node of world.host.nodes) await world.restart(node);
-            for (const name of ['bulk', 'urgent']) await system.queue(name).resume(WAIT);
-            await wait(2000);
-            expect([await done('bulkJob'), await done('urgentJob')]).to.deep.equal([
-              0,
-              isBesideOld ? 0 : urgent.length,
-            ]);
-            expect(await system.queue('bulk').describe(WAIT)).to.include({ isIncomplete: true });
-          }
-          await system.queues(WAIT);
+    it(`holds up no other queue after a restart: ${mode}`, () =>
+      simulate(mode, async (world, system) => {
+        const wait = (ms: number) => pause(world.host.clock, ms);
+        for (const name of ['bulk', 'urgent']) await system.queue(name).pause(WAIT);
+        await system.enqueue('bulkJob', jobsOf(40), WAIT);
+        const urgent = await system.enqueue('urgentJob', jobsOf(4), WAIT);
+        await wait(1000);
+        const done = async (machine: string) => (await system.count({ machine, status: 'done' }, WAIT)).total;
+        {
+          using _stall = stallBulkJobs();
+          for (const node of world.host.nodes) await world.group.crash(Number(node));
+          for (const node of world.host.nodes) await world.restart(node);
+          for (const name of ['bulk', 'urgent']) await system.queue(name).resume(WAIT);
           await wait(2000);
-          expect([await done('bulkJob'), await done('urgentJob')]).to.deep.equal([40, urgent.length]);
-        }));
+          expect([await done('bulkJob'), await done('urgentJob')]).to.deep.equal([0, urgent.length]);
+          expect(await system.queue('bulk').describe(WAIT)).to.include({ isIncomplete: true });
+        }
+        await system.queues(WAIT);
+        await wait(2000);
+        expect([await done('bulkJob'), await done('urgentJob')]).to.deep.equal([40, urgent.length]);
+      }));
 
   it('causes one warning if it stays unread for a minute, and holds up no ordered queue meanwhile', () =>
     simulate('postgres', async (world, system) => {

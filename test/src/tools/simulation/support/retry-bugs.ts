@@ -4,9 +4,9 @@ import type { Instance } from '../../../../../machines/actor-system/executor/ins
 import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
 import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
-import type { CountingCoordinator } from '../../../../../machines/actor-system/shard/limiter/counting-coordinator.ts';
+import type { FifoClient } from '../../../../../machines/actor-system/shard/limiter/fifo-client.ts';
+import type { FifoCoordinator } from '../../../../../machines/actor-system/shard/limiter/fifo-coordinator.ts';
 import type { Limiter } from '../../../../../machines/actor-system/shard/limiter/limiter.ts';
-import type { PermitClient } from '../../../../../machines/actor-system/shard/limiter/permit-request.ts';
 import type { RateRecords } from '../../../../../machines/actor-system/shard/limiter/rate-records.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
@@ -70,14 +70,18 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Concurrency is limited'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<CountingCoordinator>(
-        'shard/limiter/counting-coordinator',
-        'CountingCoordinator',
+      const prototype = await prototypeOf<FifoCoordinator>(
+        'shard/limiter/fifo-coordinator',
+        'FifoCoordinator',
       );
-      const { receive } = prototype;
+      const { grant } = prototype;
       return patch(prototype, {
-        receive(this: CountingCoordinator, node, demand) {
-          receive.call(this, node, { ...demand, held: 0 });
+        grant(this: FifoCoordinator, granted) {
+          grant.call(this, (ticket, hasRate) => {
+            // Rates and totals have invariants of their own.
+            if (!hasRate && ticket.semaphore.total === undefined) ticket.semaphore.remove(ticket);
+            granted(ticket, hasRate);
+          });
         },
       });
     },
@@ -102,12 +106,10 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     settings,
     async plant() {
       const prototype = await prototypeOf<Limiter>('shard/limiter/limiter', 'Limiter');
-      const counting = await prototypeOf<PermitClient>('shard/limiter/counting-client', 'CountingClient');
-      const fifo = await prototypeOf<PermitClient>('shard/limiter/fifo-client', 'FifoClient');
+      const fifo = await prototypeOf<FifoClient>('shard/limiter/fifo-client', 'FifoClient');
       const { noteState } = prototype;
       return patch(prototype, {
         noteState(this: Limiter, actor) {
-          using _counting = leakPermits(counting);
           using _fifo = leakPermits(fifo);
           noteState.call(this, actor);
         },
@@ -116,12 +118,12 @@ export const RETRY_BUGS: readonly ActorBug[] = [
   },
 ];
 
-/** Makes a protocol withdraw waiting requests, but never release a permit. */
-function leakPermits(prototype: PermitClient): Disposable {
+/** Makes a shard withdraw waiting requests, but never release a permit. */
+function leakPermits(prototype: FifoClient): Disposable {
   const { release } = prototype;
   return patch(prototype, {
-    release(this: PermitClient, request) {
-      if (request.state === 'waiting') release.call(this, request);
+    release(this: FifoClient, request) {
+      if (request.state.kind === 'waiting') release.call(this, request);
     },
   });
 }
