@@ -118,8 +118,10 @@ export class Commits implements GatewayUser {
     return call.promise;
   }
 
-  /** Opens a session if there is none and the leader is up. */
+  /** Opens a session if there is none, and a node that can be the leader is up. */
   open(): void {
+    // No request can time out at a node that was already down when this client chose it.
+    if (!this.#gateway.isUp(this.#leader)) this.#tryNext();
     const isOpen = this.#session !== undefined || this.#opening !== undefined;
     if (!isOpen && this.#gateway.isUp(this.#leader)) this.#sendOpen(new Backoff(this.#gateway.clock.now()));
   }
@@ -166,7 +168,10 @@ export class Commits implements GatewayUser {
   }
 
   nodeStarted(node: string): void {
-    if (node !== this.#leader) return;
+    if (node !== this.#leader) {
+      if (!this.#gateway.isUp(this.#leader)) this.#tryNext();
+      return;
+    }
     if (this.#waiting.length > 0) this.#gateway.requestFlush();
     this.#askAgain();
   }

@@ -21,6 +21,8 @@ const REGRESSIONS: readonly (readonly [protocol: SimulatedProtocolName, seed: nu
   ['raft', 500684, 'a leader gave out a member id again after an uncommitted configuration had dropped it'],
   ['raft', 700402, 'the idle check began before the nodes had noticed the last cut links'],
   ['raft', 700215, 'a simulated store write had so many parts that a repair seemed to hang'],
+  ['eventual', 700468, 'a short timeout dropped a neighbour whose hello was slightly late'],
+  ['paxos-commit', 700077, 'a new client never left a first node that was down'],
   ['paxos', 500148, 'a restarted replica took the reply to an earlier probe for a lost request'],
   ['paxos-commit', 324, 'the cluster never settled after a follower missed the last mark'],
   [
