@@ -85,7 +85,8 @@ export const program: LoadProgram = (context, options) => {
  */
 function canIdle(settings: EventualSettings): boolean {
   const { gossipMs, learnMs, retryMsMax, syncRetryMs, writeBehindMs } = settings;
-  const collectedMs = settings.neighbourTimeoutMs + settings.absenceMs + gossipMs + settings.collectMs;
+  const silentMs = Math.max(settings.neighbourTimeoutMs, 3 * settings.helloMs);
+  const collectedMs = silentMs + settings.absenceMs + gossipMs + settings.collectMs;
   return Math.max(3 * gossipMs, learnMs, retryMsMax, syncRetryMs, writeBehindMs, collectedMs) < IDLE_MS;
 }
 

@@ -115,9 +115,11 @@ function sendHellos({ context }: OnlyContext): Effect[] {
   const { server, members, settings, recentSenders, table } = context;
   const { helloMs, neighbourTimeoutMs, linkStateRefreshMs, linkStateTimeoutMs } = settings;
   const before = neighboursOf(context);
+  // The silence is rounded up to whole hello intervals, so a slightly late hello counts as two.
+  const silentMsMax = Math.max(neighbourTimeoutMs, 3 * helloMs);
   for (const [other, neighbour] of recentSenders) {
     neighbour.silentMs += helloMs;
-    if (neighbour.silentMs >= neighbourTimeoutMs) recentSenders.delete(other);
+    if (neighbour.silentMs >= silentMsMax) recentSenders.delete(other);
   }
   const hello = helloOf(context);
   const effects: Effect[] = members
