@@ -170,10 +170,10 @@ describe('architecture', () => {
     expect(found).to.deep.equal([]);
   });
 
-  it('starts each legacy file with the last release that needs it', () => {
-    const header = /^\/\*[\s*]+Needed by [^.]*`[0-9a-f]{7,}`/;
+  it('starts each migration with the format that needs it', () => {
+    const header = /^\/\*[\s*]+Needed by the data of formats? \d/;
     const unnamed = sourcesOf('machines/actor-system').filter(
-      (file) => file.includes('/legacy/') && !header.test(readFileSync(join(root, file), 'utf8')),
+      (file) => file.includes('/migrations/') && !header.test(readFileSync(join(root, file), 'utf8')),
     );
     expect(unnamed).to.deep.equal([]);
   });

@@ -7,7 +7,7 @@ import { CAPACITY, RESERVATIONS } from '../messages/executor-messages.ts';
 import type { Encoded, Format } from '../messages/format.ts';
 import type { History, Step } from '../messages/history.ts';
 import { STEPS } from '../messages/history.ts';
-import { PAUSED_RESTART_MS } from '../messages/legacy/paused-actors.ts';
+import { PAUSED_RESTART_MS } from '../messages/migrations/paused-actors.ts';
 import type { EndOperation, EventOperation } from '../messages/operations/event.ts';
 import type { MachineOperation } from '../messages/operations.ts';
 import { operationFormat } from '../messages/operations.ts';

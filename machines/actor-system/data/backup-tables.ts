@@ -1,4 +1,4 @@
-import { FORMAT_4_TABLES } from './legacy/format-4-names.ts';
+import { FORMAT_4_TABLES } from './migrations/format-4-names.ts';
 import { TABLES } from './records.ts';
 
 /**

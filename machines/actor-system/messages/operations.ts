@@ -1,6 +1,6 @@
 import { type ChildPath, isInvocationPath, isKeyPath } from './addresses.ts';
 import { type Format, formatOf, variantsOf } from './format.ts';
-import { undisguised } from './legacy/disguise.ts';
+import { undisguised } from './migrations/disguise.ts';
 import { CANCEL_ACTOR } from './operations/cancel.ts';
 import type { Addressed, Definition, Role } from './operations/definition.ts';
 import { ERASE } from './operations/erase.ts';

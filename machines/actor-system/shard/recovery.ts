@@ -1,6 +1,6 @@
 import type { ProgramContext } from '../../../actors/core/program.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
-import { convertFormat4 } from '../data/legacy/format-4.ts';
+import { convertFormat4 } from '../data/migrations/format-4.ts';
 import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
 import { TABLES } from '../data/records.ts';
 import { keyOf } from '../messages/addresses.ts';

@@ -1,7 +1,7 @@
 import { nextTurn } from '../../../actors/platform/real-time.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import { type ActorRecord, actorKeyIn } from '../../../machines/actor-system/data/actor-record.ts';
-import { mailboxDepthInFormat4 } from '../../../machines/actor-system/data/legacy/format-4.ts';
+import { mailboxDepthInFormat4 } from '../../../machines/actor-system/data/migrations/format-4.ts';
 import { fitsJournal, readTable, readValue, TABLES } from '../../../machines/actor-system/data/records.ts';
 import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { readStarts } from '../../../machines/actor-system/data/stored-starts.ts';

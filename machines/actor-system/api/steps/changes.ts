@@ -2,9 +2,9 @@ import { type Call, isProtected } from './call.ts';
 import { describeCall } from './definition.ts';
 import { type Deviation, JobChangedError, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
+import { guessAtDeploy } from './guessing/guessed-deploys.ts';
 import type { Change } from './host.ts';
 import { isInserted, isOpenInsertion } from './insertions.ts';
-import { guessAtDeploy } from './legacy/guessed-deploys.ts';
 import { type Entry, keyOf, type Result, type StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 

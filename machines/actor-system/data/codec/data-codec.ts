@@ -1,4 +1,4 @@
-import { unpackLegacy } from '../legacy/unversioned-data.ts';
+import { unpackLegacy } from '../migrations/unversioned-data.ts';
 import type { Codec, Codecs } from './codecs.ts';
 import type { DataLoss } from './data-loss.ts';
 import { FORMAT_BYTE } from './tags.ts';

@@ -15,7 +15,7 @@ import { isOutcome } from '../../messages/child-events.ts';
 import type { Load, Retry } from '../../messages/executor-messages.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { isInput } from '../../messages/operations.ts';
-import { hasInvocations, withoutError } from '../reconcile/legacy/format-4-failures.ts';
+import { hasInvocations, withoutError } from '../reconcile/migrations/format-4-failures.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { Snapshots } from './snapshots.ts';
 

@@ -25,7 +25,7 @@ import { providedLogicOf } from '../module/provided-children.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
 import { reconcileInvocations } from './invocations.ts';
-import { inferDeclarations } from './legacy/inferred-declarations.ts';
+import { inferDeclarations } from './migrations/inferred-declarations.ts';
 import { applyMigration, childVersioningOf, keepsCode, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';

@@ -1,6 +1,6 @@
 import type { Arrivals } from '../../../shared/arrivals.ts';
 import { isCancel } from '../../data/event-type.ts';
-import { FORMAT_4_INCARNATION } from '../../data/legacy/format-4-names.ts';
+import { FORMAT_4_INCARNATION } from '../../data/migrations/format-4-names.ts';
 import { type Caller, callerPath, machineOf } from '../../messages/addresses.ts';
 import type { Load, MachineSummary } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';

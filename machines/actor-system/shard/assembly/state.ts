@@ -3,8 +3,8 @@ import { ActorRows } from '../state/actor-rows.ts';
 import { Directory } from '../state/directory.ts';
 import { EventLogs } from '../state/event-logs.ts';
 import { Histories } from '../state/histories.ts';
-import { IndexRepair } from '../state/legacy/index-repair.ts';
 import { MailboxEntries } from '../state/mailbox-entries.ts';
+import { IndexRepair } from '../state/migrations/index-repair.ts';
 
 import type { Setup } from './setup.ts';
 import type { WithStorage } from './storage.ts';

@@ -3,7 +3,7 @@ import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/s
 import { RateWindow, type Starts } from '../../api/retry/rate-window.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { listOf, PLAIN, tupleOf } from '../../messages/format.ts';
-import { parseSemaphore } from '../../messages/legacy/semaphore-names.ts';
+import { parseSemaphore } from '../../messages/migrations/semaphore-names.ts';
 import { isQueueSemaphore, queueOfSemaphore } from '../../messages/queues.ts';
 import { type ProtocolOptions, throttle } from './protocol.ts';
 import type { QueueRecords } from './queue-records.ts';

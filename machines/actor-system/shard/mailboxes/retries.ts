@@ -2,7 +2,7 @@ import { isResponse, requesterOf } from '../../api/responses.ts';
 import { isRejection } from '../../api/retry/attempt.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation, isCancel } from '../../data/event-type.ts';
-import { recoverFormat4Failure } from '../../data/legacy/format-4-actors.ts';
+import { recoverFormat4Failure } from '../../data/migrations/format-4-actors.ts';
 import type { Retry } from '../../data/stored-entry.ts';
 import { isInvocationPath, keyOf, namesOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply } from '../../messages/client-messages.ts';

@@ -21,7 +21,7 @@ import type { Runner } from '../lifecycle/runner.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
-import type { IndexRepair } from '../state/legacy/index-repair.ts';
+import type { IndexRepair } from '../state/migrations/index-repair.ts';
 import type { InterruptionTotals } from '../storage/interruption-totals.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';

@@ -19,9 +19,9 @@ import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { EventLogs } from './event-logs.ts';
 import type { Histories } from './histories.ts';
-import type { IndexRepair } from './legacy/index-repair.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
+import type { IndexRepair } from './migrations/index-repair.ts';
 import type { UnloadedMailbox, UnloadedMailboxes } from './unloaded-mailboxes.ts';
 
 interface DirectoryOptions {

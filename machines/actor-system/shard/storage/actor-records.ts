@@ -6,7 +6,7 @@ import {
   readActor,
   readDueKey,
 } from '../../data/actor-record.ts';
-import { fromFormat4 } from '../../data/legacy/format-4-actors.ts';
+import { fromFormat4 } from '../../data/migrations/format-4-actors.ts';
 import { readValue, TABLES } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { idOf, machineOf } from '../../messages/addresses.ts';

@@ -4,7 +4,7 @@ import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { type MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import { ActorIndex } from '../../../../machines/actor-system/shard/state/actor-index.ts';
-import { IndexRepair } from '../../../../machines/actor-system/shard/state/legacy/index-repair.ts';
+import { IndexRepair } from '../../../../machines/actor-system/shard/state/migrations/index-repair.ts';
 import { ActorRecords } from '../../../../machines/actor-system/shard/storage/actor-records.ts';
 import { Reads } from '../../../../machines/actor-system/shard/storage/reads.ts';
 import { Transaction } from '../../../../machines/actor-system/shard/storage/transaction.ts';

@@ -1,5 +1,5 @@
 /*
- * Needed by the programs of `0275c026`, which do not export `strictDeploys`. They may remove completed steps, and insert
+ * Judges the deploys of programs that do not export `strictDeploys`. They may remove completed steps, and insert
  * steps without declaring them. An inserted step looks exactly like a renamed one, so this module has to guess.
  */
 

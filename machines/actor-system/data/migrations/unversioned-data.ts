@@ -1,6 +1,5 @@
 /*
- * Needed by the data of `bbbca7f`. Reads the legacy data format, which has no format byte. It is no longer written, but
- * existing journals still contain it.
+ * Needed by the data of format 4, whose values have no format byte. Such values stay in a journal after its conversion.
  */
 import { Buffer } from 'node:buffer';
 import { addExtension, Unpackr } from 'msgpackr/pack';

@@ -1,5 +1,5 @@
 /*
- * Needed by the data of `bbbca7f`, and of later commits up to format 6, which have no index.
+ * Needed by the data of formats 4 to 6, which has no index.
  * `Directory.setTerms` also relies on the summaries that `remember` keeps, so those must outlive this file.
  */
 import type { ActorRecord } from '../../../data/actor-record.ts';

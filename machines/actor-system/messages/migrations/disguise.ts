@@ -1,5 +1,5 @@
 /*
- * Needed by the data of `3e78fdb7` and earlier commits, whose stored operations of some kinds are disguised as the end of a
+ * Needed by the data of format 8, whose stored operations of some kinds are disguised as the end of a
  * subscription. That form is only decoded.
  */
 

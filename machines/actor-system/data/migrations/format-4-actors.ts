@@ -1,4 +1,4 @@
-/* Needed by the data of `bbbca7f`, which wrote format 4. */
+/* Needed by the data of format 4. */
 import type { RemoteActor } from '../../api/remote-actor.ts';
 import type { Watcher } from '../../messages/addresses.ts';
 import { type ActorRecord, newRecord } from '../actor-record.ts';

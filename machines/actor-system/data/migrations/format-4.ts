@@ -1,4 +1,4 @@
-/* Needed by the data of `bbbca7f`, which wrote format 4. */
+/* Needed by the data of format 4. */
 import type { EventObject } from 'xstate';
 import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { isCommand } from '../../api/commands.ts';

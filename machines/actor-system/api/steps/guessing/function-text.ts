@@ -1,4 +1,4 @@
-/* Needed by the programs of `0275c026`, whose deploys are judged in guessed-deploys.ts. */
+/* Reads the step calls in a function's source text, for guessed-deploys.ts. */
 import type { CallName } from '../definition.ts';
 
 /** Matches a comment, a call whose first argument is a string, any other string, or a brace. */

@@ -1,4 +1,4 @@
-/* Needed by the data of `bbbca7f`, and of later commits up to format 6. */
+/* Needed by the data of formats 4 to 6, whose snapshots have no declarations. */
 import type { AnyStateNode } from 'xstate';
 import { statesOf } from '../../../../../actors/xstate/machines.ts';
 import type { SavedChild } from '../../../data/saved-machine.ts';

@@ -1,5 +1,5 @@
 /*
- * Needed by `33d0a70e` and earlier releases, whose waiters and rate windows have only the name of their semaphore.
+ * Needed by the data of format 8 and earlier, whose waiters and rate windows can have only the name of their semaphore.
  */
 import type { JobLabel } from '../queues.ts';
 

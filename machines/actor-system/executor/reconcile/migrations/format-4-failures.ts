@@ -1,4 +1,4 @@
-/* Needed by the data of `bbbca7f`, which wrote format 4. */
+/* Needed by the data of format 4. */
 import type { AnyStateMachine } from 'xstate';
 import type { SavedInstance, SavedMachine } from '../../../data/saved-machine.ts';
 import { activeStatesOf } from '../../definitions/state-tree.ts';

@@ -1,4 +1,4 @@
-/* Needed by the data of `bbbca7f`, which wrote format 4. */
+/* Needed by the data of format 4. */
 
 /** The incarnation of the actors and mailbox entries that were converted from format 4, which has none. */
 export const FORMAT_4_INCARNATION = '';

@@ -1,4 +1,0 @@
-/* Needed by the data of `3e78fdb7` and later commits, whose actor records have no field of their own for a pause. */
-
-/** The restart time in the stored record of a paused actor. */
-export const PAUSED_RESTART_MS: number = 2 ** 52;
