@@ -32,140 +32,10 @@
 export type { InspectionEvent } from '../actors/core/inspection/inspection.ts';
 export { SynodError, type Warning } from '../actors/support/errors.ts';
 export type {
-  ConfigOf,
-  Implementations,
-  Provide,
-  ProvideContext,
-  Provided,
-} from '../machines/actor-system/api/provide.ts';
-export {
-  type FromMachineOptions,
-  fromMachine,
-  type MachineApplication,
-} from '../machines/actor-system/backends/from-machine.ts';
-export type { Codec, Codecs } from '../machines/actor-system/data/codec/data-codec.ts';
-export { GuardUnavailableError } from '../machines/actor-system/executor/module/errors.ts';
-export type { ExecutorStatus } from '../machines/actor-system/messages/client-messages.ts';
-export type { DeadLetterReason } from '../machines/actor-system/messages/dead-letters.ts';
-export type { QueueWorker } from '../machines/actor-system/messages/queues.ts';
-export type { ProcessLimits } from '../machines/actor-system/settings.ts';
-export type {
   Application,
   ApplicationState,
   ReadableState,
 } from '../machines/replication/application/application.ts';
-export { PostgresError } from './actor-system/backends/postgres/errors.ts';
-export type { PostgresOptions } from './actor-system/backends/postgres/options.ts';
-export type {
-  PostgresActorSystemStatus,
-  ProcessStatus,
-} from './actor-system/backends/postgres/postgres-backend.ts';
-export type { PostgresActorSystem } from './actor-system/backends/postgres/start-postgres.ts';
-export type {
-  RestoredPostgresBackup,
-  RestorePostgresOptions,
-} from './actor-system/backends/postgres/stored/restore.ts';
-export type {
-  ReplicatedActorSystem,
-  ReplicatedActorSystemStatus,
-} from './actor-system/backends/replicated/replicated-backend.ts';
-export type {
-  ReplicateMemberOptions,
-  ReplicateOptions,
-} from './actor-system/backends/replicated/start-replicated.ts';
-export {
-  ActorEndedError,
-  ActorFailedError,
-  CancelledError,
-  CannotRetryError,
-  type DataIssue,
-  DeadLetterError,
-  EventDroppedError,
-  EventsGoneError,
-  IdempotencyConflictError,
-  InvalidDataError,
-  MailboxFullError,
-  NoSuchActorError,
-  SimilarMachineError,
-  StateUnknownError,
-} from './actor-system/client/errors.ts';
-export type {
-  ActorRequestOptions,
-  ApplicationTransaction,
-  SendOptions,
-  SnapshotObserver,
-  SnapshotOptions,
-  SqlTransaction,
-  StartOptions,
-  WaitOptions,
-} from './actor-system/client/types.ts';
-export type {
-  ConnectActorSystemOptions,
-  ConnectPostgresActorSystemOptions,
-} from './actor-system/connect-actor-system.ts';
-export {
-  type CreateActorSystemOptions,
-  type CreatePostgresActorSystemOptions,
-  type CreateReplicatedActorSystemOptions,
-  createActorSystem,
-} from './actor-system/create-actor-system.ts';
-export type { Inspect, InspectionObserver } from './actor-system/inspection/observer.ts';
-export type {
-  ActorMetrics,
-  ListenMetricsOptions,
-  MetricsRegistry,
-  RegisterMetricsOptions,
-} from './actor-system/monitoring/types.ts';
-export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
-export type { DeleteOptions } from './actor-system/operating/remove.ts';
-export { IndexNotReadyError } from './actor-system/operating/searches.ts';
-export type {
-  ActorCounts,
-  ActorDescription,
-  ActorFilter,
-  ActorOperations,
-  ActorSummary,
-  AttributeFilter,
-  AwaitedActor,
-  CancelCounts,
-  DeadLetter,
-  DeadLetterFilter,
-  FilterOf,
-  HistoryEntry,
-  InvocationDescription,
-  PauseAllOptions,
-  PauseCounts,
-  RecordedEvent,
-  ResumeCounts,
-  RetryActorOptions,
-  RetryAllOptions,
-  RetryCounts,
-  StepDescription,
-  TimelineStep,
-  TimerDescription,
-} from './actor-system/operating/types.ts';
-export type { QueueOperations, QueueReference } from './actor-system/queues/queue-reference.ts';
-export type {
-  EnqueueOptions,
-  Job,
-  JobFilter,
-  QueueDescription,
-  QueuedJob,
-} from './actor-system/queues/types.ts';
-export type { ActorReference } from './actor-system/references/actor-reference.ts';
-export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/references/event-types.ts';
-export { fromReference } from './actor-system/references/from-reference.ts';
-export type { ScheduleReference } from './actor-system/references/schedule-reference.ts';
-export type {
-  ScheduleChanges,
-  ScheduleDefinition,
-  ScheduleDescription,
-  ScheduledRun,
-  ScheduleTimes,
-} from './actor-system/schedules/types.ts';
-export type { ActorSystem } from './actor-system/system/actor-system.ts';
-export type { ActorBackup, BackUpOptions, Backups } from './actor-system/system/back-up.ts';
-export type { CloseOptions } from './actor-system/system/closing.ts';
 export { chatService } from './applications/chat-service/application.ts';
 export { ChatStatus } from './applications/chat-service/chat-status.ts';
 export {
@@ -228,6 +98,136 @@ export type {
   TransactionClusterStatus,
   TransactionNodeStatus,
 } from './cluster/transactions/transaction-status.ts';
+export { PostgresError } from './durable/backends/postgres/errors.ts';
+export type { PostgresOptions } from './durable/backends/postgres/options.ts';
+export type {
+  PostgresActorSystemStatus,
+  ProcessStatus,
+} from './durable/backends/postgres/postgres-backend.ts';
+export type { PostgresActorSystem } from './durable/backends/postgres/start-postgres.ts';
+export type {
+  RestoredPostgresBackup,
+  RestorePostgresOptions,
+} from './durable/backends/postgres/stored/restore.ts';
+export type {
+  ReplicatedActorSystem,
+  ReplicatedActorSystemStatus,
+} from './durable/backends/replicated/replicated-backend.ts';
+export type {
+  ReplicateMemberOptions,
+  ReplicateOptions,
+} from './durable/backends/replicated/start-replicated.ts';
+export {
+  ActorEndedError,
+  ActorFailedError,
+  CancelledError,
+  CannotRetryError,
+  type DataIssue,
+  DeadLetterError,
+  EventDroppedError,
+  EventsGoneError,
+  IdempotencyConflictError,
+  InvalidDataError,
+  MailboxFullError,
+  NoSuchActorError,
+  SimilarMachineError,
+  StateUnknownError,
+} from './durable/client/errors.ts';
+export type {
+  ActorRequestOptions,
+  ApplicationTransaction,
+  SendOptions,
+  SnapshotObserver,
+  SnapshotOptions,
+  SqlTransaction,
+  StartOptions,
+  WaitOptions,
+} from './durable/client/types.ts';
+export type {
+  ConnectActorSystemOptions,
+  ConnectPostgresActorSystemOptions,
+} from './durable/connect-actor-system.ts';
+export {
+  type CreateActorSystemOptions,
+  type CreatePostgresActorSystemOptions,
+  type CreateReplicatedActorSystemOptions,
+  createActorSystem,
+} from './durable/create-actor-system.ts';
+export type { Codec, Codecs } from './durable/data/codec/data-codec.ts';
+export { GuardUnavailableError } from './durable/executor/module/errors.ts';
+export type { Inspect, InspectionObserver } from './durable/inspection/observer.ts';
+export type {
+  ConfigOf,
+  Implementations,
+  Provide,
+  ProvideContext,
+  Provided,
+} from './durable/logic/provide.ts';
+export type { ExecutorStatus } from './durable/messages/client-messages.ts';
+export type { DeadLetterReason } from './durable/messages/dead-letters.ts';
+export type { QueueWorker } from './durable/messages/queues.ts';
+export type {
+  ActorMetrics,
+  ListenMetricsOptions,
+  MetricsRegistry,
+  RegisterMetricsOptions,
+} from './durable/monitoring/types.ts';
+export { type MachineActors, type OpenActorsOptions, openActors } from './durable/open-actors.ts';
+export type { DeleteOptions } from './durable/operating/remove.ts';
+export { IndexNotReadyError } from './durable/operating/searches.ts';
+export type {
+  ActorCounts,
+  ActorDescription,
+  ActorFilter,
+  ActorOperations,
+  ActorSummary,
+  AttributeFilter,
+  AwaitedActor,
+  CancelCounts,
+  DeadLetter,
+  DeadLetterFilter,
+  FilterOf,
+  HistoryEntry,
+  InvocationDescription,
+  PauseAllOptions,
+  PauseCounts,
+  RecordedEvent,
+  ResumeCounts,
+  RetryActorOptions,
+  RetryAllOptions,
+  RetryCounts,
+  StepDescription,
+  TimelineStep,
+  TimerDescription,
+} from './durable/operating/types.ts';
+export {
+  type FromMachineOptions,
+  fromMachine,
+  type MachineApplication,
+} from './durable/programs/from-machine.ts';
+export type { QueueOperations, QueueReference } from './durable/queues/queue-reference.ts';
+export type {
+  EnqueueOptions,
+  Job,
+  JobFilter,
+  QueueDescription,
+  QueuedJob,
+} from './durable/queues/types.ts';
+export type { ActorReference } from './durable/references/actor-reference.ts';
+export type { EventsOptions, StreamedEvent, StreamedFrom } from './durable/references/event-types.ts';
+export { fromReference } from './durable/references/from-reference.ts';
+export type { ScheduleReference } from './durable/references/schedule-reference.ts';
+export type {
+  ScheduleChanges,
+  ScheduleDefinition,
+  ScheduleDescription,
+  ScheduledRun,
+  ScheduleTimes,
+} from './durable/schedules/types.ts';
+export type { ProcessLimits } from './durable/settings.ts';
+export type { ActorSystem } from './durable/system/actor-system.ts';
+export type { ActorBackup, BackUpOptions, Backups } from './durable/system/back-up.ts';
+export type { CloseOptions } from './durable/system/closing.ts';
 export {
   BadBackupError,
   BadOptionError,

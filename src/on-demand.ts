@@ -4,13 +4,13 @@
  */
 
 import { shallowCopyOf } from '../actors/support/shallow-copy.ts';
-import type * as restore from './actor-system/backends/restore-backup.ts';
-import type * as connectActors from './actor-system/connect-actor-system.ts';
 import type * as connect from './cluster/connect-cluster.ts';
 import type * as create from './cluster/create-cluster.ts';
 import type * as join from './cluster/join-cluster.ts';
 import type * as connectPrograms from './cluster/programs/connect-program.ts';
 import type * as joinPrograms from './cluster/programs/join-program.ts';
+import type * as restore from './durable/backends/restore-backup.ts';
+import type * as connectActors from './durable/connect-actor-system.ts';
 
 /** Returns a function that loads a module, and then calls the module's function with the same name. */
 function onDemand<Name extends string, Module extends Record<Name, (options: never) => Promise<unknown>>>(
@@ -123,7 +123,7 @@ export const connectProgram: typeof connectPrograms.connectProgram = onDemand(
  */
 export const connectActorSystem: typeof connectActors.connectActorSystem = onDemand(
   'connectActorSystem',
-  () => import('./actor-system/connect-actor-system.ts'),
+  () => import('./durable/connect-actor-system.ts'),
 );
 
 /**
@@ -139,5 +139,5 @@ export const connectActorSystem: typeof connectActors.connectActorSystem = onDem
  */
 export const restoreBackup: typeof restore.restoreBackup = onDemand(
   'restoreBackup',
-  () => import('./actor-system/backends/restore-backup.ts'),
+  () => import('./durable/backends/restore-backup.ts'),
 );

@@ -30,28 +30,6 @@ const LAYERS = [
   'machines/two-phase-commit/',
   'machines/paxos-commit/',
   'machines/eventual/',
-  ...within('machines/actor-system/', 'settings.ts messages/ api/ data/'),
-  ...within(
-    'machines/actor-system/shard/',
-    'settings.ts pace.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',
-  ),
-  ...within(
-    'machines/actor-system/shard/',
-    'probation/ mailboxes/ activations/ lifecycle/ supervision/ deploys/ reports.ts',
-  ),
-  ...within(
-    'machines/actor-system/shard/',
-    'delivery/ operations/ timers/ queries/ recovery.ts assembly/ assemble.ts shard',
-  ),
-  ...within(
-    'machines/actor-system/executor/',
-    'module/ definitions/ reconcile/ instance/ monitoring/ caller/ activation/',
-  ),
-  ...within(
-    'machines/actor-system/',
-    'executor/handover/ executor/background-turns.ts executor/task-queues.ts ' +
-      'executor/executor.ts executor/worker.ts backup/ backends/ index.ts',
-  ),
   'machines/index.ts',
   'src/errors.ts',
   'src/support/',
@@ -59,15 +37,38 @@ const LAYERS = [
   'src/client/',
   'src/cluster/',
   'src/applications/',
+  ...within('src/durable/', 'settings.ts messages/ logic/ data/'),
   ...within(
-    'src/actor-system/',
+    'src/durable/shard/',
+    'settings.ts pace.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',
+  ),
+  ...within(
+    'src/durable/shard/',
+    'probation/ mailboxes/ activations/ lifecycle/ supervision/ deploys/ reports.ts',
+  ),
+  ...within(
+    'src/durable/shard/',
+    'delivery/ operations/ timers/ queries/ recovery.ts assembly/ assemble.ts shard',
+  ),
+  ...within(
+    'src/durable/executor/',
+    'module/ definitions/ reconcile/ instance/ monitoring/ caller/ activation/',
+  ),
+  ...within(
+    'src/durable/',
+    'executor/handover/ executor/background-turns.ts executor/task-queues.ts ' +
+      'executor/executor.ts executor/worker.ts backup/ programs/ logic/index.ts',
+  ),
+  ...within(
+    'src/durable/',
     'client/ operating/ queues/ schedules/ references/ monitoring/ inspection/ services/ system/ opening/ stored/ backends/',
   ),
-  ...within('src/actor-system/', 'create-actor-system.ts connect-actor-system.ts open-actors.ts'),
+  ...within('src/durable/', 'create-actor-system.ts connect-actor-system.ts open-actors.ts'),
   'src/on-demand.ts',
   'src/index.ts',
-  ...within('src/web/', 'json.ts protocol.ts browser/ requests.ts handler/'),
-  'src/tools/testing/',
+  ...within('src/durable/web/', 'json.ts protocol.ts browser/ requests.ts handler/'),
+  'src/durable/testing/',
+  'src/durable/frameworks/',
   'src/tools/checks/',
   'src/tools/simulation/',
   'src/tools/model-checker/',
@@ -103,6 +104,12 @@ const IMPURE = [
   // Hashing and parsing certificates involve no randomness.
   /(?<!import \{ (?:createPrivateKey, X509Certificate|createHash) \} from ')node:crypto/,
   /node:timers/,
+];
+/** The code that runs on nodes, and therefore also in the simulator. */
+const NODE_FOLDERS = [
+  'actors',
+  'machines',
+  ...within('src/durable', 'messages logic data shard executor backup programs'),
 ];
 /** The exceptions: the real world of worker threads. */
 const MAY_BE_IMPURE = ['actors/platform/real-time.ts', 'actors/platform/real-timers.ts'];
@@ -140,9 +147,9 @@ describe('architecture', () => {
   });
 
   it('has no import between the shard and the executor, which run on different threads', () => {
-    const crossing = sourcesOf('machines/actor-system/executor')
+    const crossing = sourcesOf('src/durable/executor')
       .flatMap((file) => importsOf(file))
-      .filter((imported) => imported.startsWith('machines/actor-system/shard/'));
+      .filter((imported) => imported.startsWith('src/durable/shard/'));
     expect(crossing).to.deep.equal([]);
   });
 
@@ -172,7 +179,7 @@ describe('architecture', () => {
 
   it('starts each migration with the format that needs it', () => {
     const header = /^\/\*[\s*]+Needed by the data of formats? \d/;
-    const unnamed = sourcesOf('machines/actor-system').filter(
+    const unnamed = SOURCE_FOLDERS.flatMap(sourcesOf).filter(
       (file) => file.includes('/migrations/') && !header.test(readFileSync(join(root, file), 'utf8')),
     );
     expect(unnamed).to.deep.equal([]);
@@ -206,9 +213,8 @@ describe('architecture', () => {
     expect(cycles).to.deep.equal([]);
   });
 
-  it('reads no real time or randomness in actors/ and machines/', () => {
-    const impure = ['actors', 'machines']
-      .flatMap(sourcesOf)
+  it('reads no real time or randomness in the code of nodes', () => {
+    const impure = NODE_FOLDERS.flatMap(sourcesOf)
       .filter((file) => !MAY_BE_IMPURE.includes(file))
       .flatMap((file) =>
         IMPURE.filter((use) => use.test(uncommented(file))).map((use) => `${file}: ${use.source}`),

@@ -296,7 +296,7 @@ describe('the pages of the docs', () => {
   it('name an existing invariant or test file for each guarantee', () => {
     const [guarantees] = textOf('docs/reference/guarantees.md').split('## What Synod cannot prevent');
     const simulator = filesUnder('src/tools/simulation').map(textOf).join();
-    const tests = filesUnder('test/src/actor-system');
+    const tests = filesUnder('test/src/durable');
     const rows = guarantees!.split('\n').filter((line) => line.includes('**'));
     expect(rows).not.to.be.empty;
     const unknown = rows
@@ -308,8 +308,7 @@ describe('the pages of the docs', () => {
       )
       .map((name) => name.slice(1, -1))
       .filter(
-        (name) =>
-          !name || !(simulator.includes(`'${name}'`) || tests.includes(`test/src/actor-system/${name}`)),
+        (name) => !name || !(simulator.includes(`'${name}'`) || tests.includes(`test/src/durable/${name}`)),
       );
     expect(unknown).to.deep.equal([]);
   });

@@ -1,7 +1,7 @@
 import { type Clock, type Random, seededRandom } from '../actors/core/world.ts';
 import { encodeKey } from '../actors/encoding/key-bytes.ts';
 import type { JournalKey, JournalRequest, JournalView, OnDemand } from '../actors/storage/journal.ts';
-import type { ShardInput } from '../machines/actor-system/shard/shard-machine.ts';
+import type { ShardInput } from '../src/durable/shard/shard-machine.ts';
 import type { Instrument } from '../src/tools/simulation/watch/instrumented-program.ts';
 
 /** The present part of a range, as encoded keys. Without `last`, it extends to the end of the prefix. */

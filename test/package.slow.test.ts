@@ -126,7 +126,7 @@ describe('the package that npm pack creates', () => {
   it('names functions and files in a stack trace, at lines that can be read', () => {
     const stack = evaluate(`import { fromMachine } from 'synod';
       try { fromMachine(); } catch ({ stack }) { console.log(stack); }`);
-    const frame = /at fromMachine \((.*\/synod\/dist\/.*actor-system.*\.js):(\d+):\d+\)/;
+    const frame = /at fromMachine \((.*\/synod\/dist\/.*durable.*\.js):(\d+):\d+\)/;
     expect(stack).to.match(frame);
     const [, url, line] = frame.exec(stack)!;
     const lines = readFileSync(new URL(url!), 'utf8').split('\n');
@@ -152,7 +152,7 @@ describe('the package that npm pack creates', () => {
     });
 
   it('has TSDoc in its declarations', () => {
-    const declarations = readFileSync(installed('dist/src/actor-system/create-actor-system.d.ts'), 'utf8');
+    const declarations = readFileSync(installed('dist/src/durable/create-actor-system.d.ts'), 'utf8');
     expect(declarations).to.match(/@example[\s\S]*\*\/\nexport declare function createActorSystem/);
   });
 

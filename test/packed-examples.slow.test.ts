@@ -7,7 +7,7 @@ import { ENGINE_FLAGS } from './engine-flags.ts';
 import { dependenciesOf, installFixture } from './fixture-packages.ts';
 import { isLong } from './long.ts';
 import { installExamples, npmRunIn } from './packed-examples.ts';
-import { testAgentPage } from './src/web/agent-page.ts';
+import { testAgentPage } from './src/durable/web/agent-page.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 import { PROGRAM_MS_MAX } from './timeouts.ts';
 

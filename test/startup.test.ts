@@ -31,8 +31,8 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   'actors/storage/disk/disk-thread': ['msgpackr'],
   'actors/hosts/threads/nodes/node-thread': ['msgpackr', 'pure-rand'],
   'actors/hosts/threads/workers/worker-thread': [],
-  'machines/actor-system/backends/local': ['msgpackr', 'xstate'],
-  'machines/actor-system/executor/worker': ['msgpackr', 'xstate'],
+  'src/durable/programs/local': ['msgpackr', 'xstate'],
+  'src/durable/executor/worker': ['msgpackr', 'xstate'],
 };
 const FILES_MAX = 40;
 
@@ -54,14 +54,14 @@ describe('startup', () => {
   });
 
   it('imports no handler of an operation with the client of an actor system', () => {
-    const files = sourcesOf('src/actor-system/references/actors');
+    const files = sourcesOf('src/durable/references/actors');
     expect(files.filter((file) => file.includes('/messages/operations/'))).to.have.length.above(5);
     expect(files.filter((file) => file.includes('/shard/operations/'))).to.deep.equal([]);
   });
 
   it('imports no test tool with the code that calls services', () => {
-    const { files } = importsOf(built('src/actor-system/services/service-host'));
-    expect(files.filter((file) => file.includes('/merged/src-tools-'))).to.deep.equal([]);
+    const { files } = importsOf(built('src/durable/services/service-host'));
+    expect(files.filter((file) => /\/merged\/src-(?:tools|durable-testing)-/.test(file))).to.deep.equal([]);
   });
 
   it('has one copy of a merged module, whose URL is still that of its own file', async () => {
@@ -86,7 +86,7 @@ describe('startup', () => {
 
   it('rejects with the cause if the disk thread cannot start', () => {
     const options = {
-      machines: moduleBeside('./src/actor-system/machines', import.meta.url),
+      machines: moduleBeside('./src/durable/machines', import.meta.url),
       dataDir: folder(),
     };
     const script = `import(${JSON.stringify(built('src/index'))})
@@ -104,7 +104,7 @@ describe('startup', () => {
     };
     process.on('worker', count);
     try {
-      const machines = moduleBeside('./src/actor-system/machines', import.meta.url);
+      const machines = moduleBeside('./src/durable/machines', import.meta.url);
       await using _ = await createActorSystem({ machines, dataDir: folder(), threads: 1 });
     } finally {
       process.off('worker', count);

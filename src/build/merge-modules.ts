@@ -24,28 +24,28 @@ const CLI = 'src/cli/main';
  */
 const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   // The host of services is imported on demand, and would otherwise share a file with the test tools.
-  main: ['src/index', 'src/actor-system/services/service-host'],
+  main: ['src/index', 'src/durable/services/service-host'],
   cluster: [
     'src/cluster/create-cluster',
     'src/cluster/join-cluster',
-    'src/actor-system/backends/replicated/start-replicated',
-    'src/actor-system/connect-actor-system',
+    'src/durable/backends/replicated/start-replicated',
+    'src/durable/connect-actor-system',
   ],
   cli: [CLI],
-  actor: ['machines/actor-system/index'],
-  browser: ['src/web/browser/index'],
+  actor: ['src/durable/logic/index'],
+  browser: ['src/durable/web/browser/index'],
   // The CLI and the inspector use it too, and must not load the browser's client with it.
-  json: ['src/web/json'],
-  testing: ['src/tools/testing/index'],
+  json: ['src/durable/web/json'],
+  testing: ['src/durable/testing/index'],
   node: ['actors/hosts/threads/nodes/node-thread'],
   network: ['actors/hosts/threads/nodes/network-code'],
   disk: ['actors/storage/disk/disk-thread'],
   worker: ['actors/hosts/threads/workers/worker-thread'],
-  shard: ['machines/actor-system/backends/local', 'actors/hosts/threads/workers/thread-worker'],
-  executor: ['machines/actor-system/executor/worker'],
-  replicated: ['machines/actor-system/backends/replicated'],
-  postgres: ['src/actor-system/backends/postgres/start-postgres'],
-  member: ['src/actor-system/backends/postgres/thread-program'],
+  shard: ['src/durable/programs/local', 'actors/hosts/threads/workers/thread-worker'],
+  executor: ['src/durable/executor/worker'],
+  replicated: ['src/durable/programs/replicated'],
+  postgres: ['src/durable/backends/postgres/start-postgres'],
+  member: ['src/durable/backends/postgres/thread-program'],
   raft: ['machines/raft/program'],
   paxos: ['machines/paxos/program'],
   // A running node loads this, and would miss its heartbeats if the other tools came with it.
@@ -56,7 +56,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
 /** Entry points that only group the modules that none of {@link ENTRY_POINTS} needs. */
 const TOOLS: Readonly<Record<string, readonly string[]>> = {
   simulation: ['src/tools/simulation/index'],
-  http: ['src/web/handler/index'],
+  http: ['src/durable/web/handler/index'],
   mocha: ['src/tools/mocha/index'],
   run: ['src/cli/commands/run-command'],
   serve: ['src/cli/commands/serve-command'],

@@ -1,9 +1,5 @@
 import type { Command } from 'commander';
-import {
-  type PostgresOptions,
-  postgresSettings,
-  SHARDS_MAX,
-} from '../actor-system/backends/postgres/options.ts';
+import { type PostgresOptions, postgresSettings, SHARDS_MAX } from '../durable/backends/postgres/options.ts';
 import { UsageError } from '../support/exit-status.ts';
 import { checkedEncryption, type EncryptionOptions } from '../support/keyring.ts';
 import { integer } from './option-values.ts';

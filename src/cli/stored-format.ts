@@ -1,8 +1,8 @@
 import { readFolderFormat } from '../../actors/storage/folder/cluster-file.ts';
-import { postgresSettings } from '../actor-system/backends/postgres/options.ts';
-import { connectionFor } from '../actor-system/backends/postgres/sql/connections.ts';
-import { noSchemaError } from '../actor-system/backends/postgres/sql/open-schema.ts';
-import { quoted, revisionOf } from '../actor-system/backends/postgres/sql/schema.ts';
+import { postgresSettings } from '../durable/backends/postgres/options.ts';
+import { connectionFor } from '../durable/backends/postgres/sql/connections.ts';
+import { noSchemaError } from '../durable/backends/postgres/sql/open-schema.ts';
+import { quoted, revisionOf } from '../durable/backends/postgres/sql/schema.ts';
 import { UsageError } from '../support/exit-status.ts';
 
 /*

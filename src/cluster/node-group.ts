@@ -25,9 +25,9 @@ import {
   type Rules,
   required,
 } from '../../actors/support/options.ts';
-import { AttemptsAbortedError } from '../../machines/actor-system/api/errors.ts';
 import { Gateway } from '../client/gateway.ts';
 import { NodeDownError } from '../errors.ts';
+import { AttemptsAbortedError } from '../support/attempts-aborted.ts';
 import { CallScope } from './call-scope.ts';
 import { type BadLinkOptions, LinkControls, type LinkEndpoint, type LinkOptions } from './link-controls.ts';
 import { Monitoring } from './metrics/monitoring.ts';

@@ -17,8 +17,8 @@ import {
   text,
   whole,
 } from '../../actors/support/options.ts';
-import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
+import { receiveSpans } from '../support/tracing/span-channel.ts';
 import type { AnyCluster } from './any-cluster.ts';
 import { MetricsServer, parseMetricsAddress } from './metrics/metrics-server.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';

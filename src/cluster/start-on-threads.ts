@@ -7,9 +7,9 @@ import { JOURNAL_KINDS, type JournalKind } from '../../actors/storage/memory.ts'
 import { emitWarning } from '../../actors/support/inert.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import { flag, number, oneOf, type Rules, text, whole } from '../../actors/support/options.ts';
-import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
+import { receiveSpans } from '../support/tracing/span-channel.ts';
 import { TraceFile } from '../traces/trace-file.ts';
 import { closeBeforeExit } from './before-exit.ts';
 import { NodeGroup, type NodeGroupOptions } from './node-group.ts';

@@ -68,7 +68,7 @@ describe('a test file in its own process', () => {
 describe('the command that repeats a test', () => {
   // The simulated nodes import the machines themselves, and must get the same modules as the test.
   it('passes for a seed of the test of combinations', async () => {
-    const file = 'test/src/actor-system/combinations/combinations.slow.test.ts';
+    const file = 'test/src/durable/combinations/combinations.slow.test.ts';
     const line = repeatCommand(file, { SYNOD_SEED: '3', SYNOD_RUNS: '1' }, 'keep the promises of the manual');
     const { printed, status } = await run('sh', ['-c', line.slice(REPEAT_PREFIX.length)], root, PLAIN);
     expect(printed).to.include('on Raft (seed 3)').and.include('3 passing');

@@ -30,7 +30,7 @@ describe('the lanes of CI', () => {
   });
 
   it('put a file among the simulations if it only computes, wherever it is', () => {
-    expect(filesOf('simulations')).to.include('test/src/tools/testing/races/classic.slow.test.ts');
+    expect(filesOf('simulations')).to.include('test/src/durable/testing/races/classic.slow.test.ts');
     expect(filesOf('clusters')).to.include('test/src/cluster/old-copy.slow.test.ts');
   });
 

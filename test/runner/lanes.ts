@@ -21,9 +21,9 @@ const RELEASE_FILES: readonly string[] = [
   'test/runtimes.slow.test.ts',
   'test/src/cli/commands/bench-workloads.slow.test.ts',
   'test/src/tools/bench/actors/overload.slow.test.ts',
-  'test/src/tools/testing/races/classic-seeds.slow.test.ts',
-  'test/src/tools/testing/races/reverse.slow.test.ts',
-  'test/src/tools/testing/races/strategies.slow.test.ts',
+  'test/src/durable/testing/races/classic-seeds.slow.test.ts',
+  'test/src/durable/testing/races/reverse.slow.test.ts',
+  'test/src/durable/testing/races/strategies.slow.test.ts',
   'test/test-runners.slow.test.ts',
 ];
 
@@ -41,7 +41,7 @@ export const NEWEST_POSTGRES_FILES: readonly string[] = [
     'revisions',
     'transactions',
   ].map((name) => `postgres/${name}`),
-].map((name) => `test/src/actor-system/${name}.slow.test.ts`);
+].map((name) => `test/src/durable/${name}.slow.test.ts`);
 
 /** For each program that `.ci/run` installs, the text by which a test or one of its helpers needs it. */
 const PROGRAMS: Readonly<Record<string, RegExp>> = {

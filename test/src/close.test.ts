@@ -80,8 +80,8 @@ for (const close of ['close', Symbol.asyncDispose] as const) {
     }
 
     it('closes an actor system', async () => {
-      await using system = await createActorSystem<typeof import('./actor-system/machines.ts')>({
-        machines: moduleBeside('./actor-system/machines', import.meta.url),
+      await using system = await createActorSystem<typeof import('./durable/machines.ts')>({
+        machines: moduleBeside('./durable/machines', import.meta.url),
         threads: 1,
       });
       await system[close]();

@@ -40,8 +40,8 @@ describe('a process that leaves an actor system and a cluster open', () => {
     expect(readdirSync(join(folder, 'ending'))).to.deep.equal(['data']);
     const dataDir = join(folder, 'ending', 'data');
     expect(readdirSync(dataDir)).to.have.members(['0', 'cluster.json']);
-    const machines = moduleBeside('./actor-system/machines', import.meta.url);
-    await using system = await createActorSystem<typeof import('./actor-system/machines.ts')>({
+    const machines = moduleBeside('./durable/machines', import.meta.url);
+    await using system = await createActorSystem<typeof import('./durable/machines.ts')>({
       machines,
       dataDir,
     });

@@ -9,7 +9,7 @@ import * as simulation from 'synod/simulation';
 import { type Drive, driverOf } from '../drive.ts';
 import fc from '../fast-check.ts';
 import { moduleBeside } from '../files.ts';
-import { counters } from './actor-system/counters.ts';
+import { counters } from './durable/counters.ts';
 import { publicMethodsOf } from './public-methods.ts';
 
 const { kv, chatroom, chatService } = synod;
@@ -150,8 +150,8 @@ describe('invalid arguments', () => {
   }
 
   it('cause only errors with codes in the methods of actor systems and references', async () => {
-    const machines = moduleBeside('./actor-system/machines', import.meta.url);
-    await using system = await synod.createActorSystem<typeof import('./actor-system/machines.ts')>({
+    const machines = moduleBeside('./durable/machines', import.meta.url);
+    await using system = await synod.createActorSystem<typeof import('./durable/machines.ts')>({
       machines,
       threads: 1,
       onActorFailed: () => {},

@@ -1,9 +1,9 @@
 import { realClock } from '../../../actors/platform/real-time.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
-import { uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
-import { describeActor } from '../../actor-system/client/outcomes.ts';
-import { forEachActor, levelsOf } from '../../actor-system/operating/for-each-actor.ts';
-import type { ActorFilter } from '../../actor-system/operating/types.ts';
+import { describeActor } from '../../durable/client/outcomes.ts';
+import { uniqueName } from '../../durable/messages/addresses.ts';
+import { forEachActor, levelsOf } from '../../durable/operating/for-each-actor.ts';
+import type { ActorFilter } from '../../durable/operating/types.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { type ApiError, apiErrorOf } from '../../tools/inspector/api/errors.ts';
 import type { ActorName, Operator, RetryCandidate, SendResult } from '../../tools/inspector/api/operator.ts';

@@ -1,5 +1,5 @@
-import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts';
-import type { AwaitedActor, InvocationDescription } from '../../actor-system/operating/types.ts';
+import { labelOf } from '../../durable/logic/steps/definition.ts';
+import type { AwaitedActor, InvocationDescription } from '../../durable/operating/types.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import type { JsonDescription, JsonStep } from '../../tools/inspector/api/operator.ts';
 import {

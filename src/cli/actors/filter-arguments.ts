@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
 import type { StateValue } from 'xstate';
-import { ACTOR_STATUSES, type ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
-import type { ActorFilter } from '../../actor-system/operating/types.ts';
+import { ACTOR_STATUSES, type ActorStatus } from '../../durable/messages/summary.ts';
+import type { ActorFilter } from '../../durable/operating/types.ts';
+import { isIsoDate } from '../../durable/web/json.ts';
 import { BadOptionError } from '../../errors.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import { attributesIn, CONDITION_SYNTAX } from '../../tools/inspector/api/attribute-text.ts';
 import { stateValueIn } from '../../tools/inspector/api/query.ts';
-import { isIsoDate } from '../../web/json.ts';
 import { collect } from './subcommand.ts';
 
 const UNIT_MS: Readonly<Record<string, number>> = {

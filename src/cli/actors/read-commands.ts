@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { messageOf } from '../../../actors/platform/thread-errors.ts';
-import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
-import type { ActorFilter, DeadLetterFilter } from '../../actor-system/operating/types.ts';
+import { DEAD_LETTER_REASONS } from '../../durable/messages/dead-letters.ts';
+import type { ActorFilter, DeadLetterFilter } from '../../durable/operating/types.ts';
 import { EXIT_OK } from '../../support/exit-status.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import type { ActorName, JsonHistoryEntry } from '../../tools/inspector/api/operator.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { inert } from '../../../actors/support/inert.ts';
-import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
+import { describeThrown } from '../../durable/logic/thrown.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
 import { HttpOperator } from '../../tools/inspector/api/http-operator.ts';
 import type { Operator } from '../../tools/inspector/api/operator.ts';

@@ -1,6 +1,6 @@
 /* A process without the machines cannot reject a misspelled name, so it compares names with the stored actors. */
 import { isSynodError } from '../../../actors/support/errors.ts';
-import type { ActorFilter } from '../../actor-system/operating/types.ts';
+import type { ActorFilter } from '../../durable/operating/types.ts';
 import { quotingHint } from '../../tools/inspector/api/attribute-text.ts';
 import type { Run } from './subcommand.ts';
 import { note } from './terminal.ts';

@@ -1,6 +1,6 @@
 import type { StateValue } from 'xstate';
-import { leafPathsOf } from '../../actor-system/operating/counts.ts';
-import type { ActorSummary, TimerDescription } from '../../actor-system/operating/types.ts';
+import { leafPathsOf } from '../../durable/operating/counts.ts';
+import type { ActorSummary, TimerDescription } from '../../durable/operating/types.ts';
 import { shortened } from '../../support/text.ts';
 import type { Json, JsonObject } from '../../tools/inspector/api/json-values.ts';
 import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';

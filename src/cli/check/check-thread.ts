@@ -5,25 +5,22 @@ import { flushOutput } from '../../../actors/platform/flush-output.ts';
 import { nextTurn } from '../../../actors/platform/real-time.ts';
 import { messageOf, type PackedError, packError } from '../../../actors/platform/thread-errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
-import { UnhandledRejectionError } from '../../../machines/actor-system/api/errors.ts';
-import { scope } from '../../../machines/actor-system/api/scope.ts';
-import { BadServiceCallError } from '../../../machines/actor-system/api/services.ts';
-import { functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
-import type { MachineApplication } from '../../../machines/actor-system/backends/from-machine.ts';
-import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
-import { serviceProxy } from '../../../machines/actor-system/executor/caller/service-proxy.ts';
-import { checkExports } from '../../../machines/actor-system/executor/definitions/check-exports.ts';
-import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import {
-  type ProvidedCode,
-  provideCode,
-} from '../../../machines/actor-system/executor/module/provide-code.ts';
+import { serviceProxy } from '../../durable/executor/caller/service-proxy.ts';
+import { checkExports } from '../../durable/executor/definitions/check-exports.ts';
+import { type UserCode, userCodeOf } from '../../durable/executor/module/machines-module.ts';
+import { type ProvidedCode, provideCode } from '../../durable/executor/module/provide-code.ts';
+import { UnhandledRejectionError } from '../../durable/logic/errors.ts';
+import { scope } from '../../durable/logic/scope.ts';
+import { BadServiceCallError } from '../../durable/logic/services.ts';
+import { functionOf } from '../../durable/logic/steps/definition.ts';
+import type { MachineApplication } from '../../durable/programs/from-machine.ts';
+import { ACTORS } from '../../durable/programs/replicated.ts';
 import {
   ActorChecker,
   type CheckedActor,
   type PreviousCode,
   type Verdict,
-} from '../../actor-system/stored/actor-checker.ts';
+} from '../../durable/stored/actor-checker.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { writeError } from '../output/streams.ts';
 

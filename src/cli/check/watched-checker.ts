@@ -2,8 +2,8 @@ import { Piscina } from 'piscina';
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import { messageOf, unpackError } from '../../../actors/platform/thread-errors.ts';
 import { poolOptions, threadFile } from '../../../actors/platform/worker-threads.ts';
-import { LoadHazards } from '../../../machines/actor-system/shard/activations/load-hazards.ts';
-import type { CheckedActor, Verdict } from '../../actor-system/stored/actor-checker.ts';
+import { LoadHazards } from '../../durable/shard/activations/load-hazards.ts';
+import type { CheckedActor, Verdict } from '../../durable/stored/actor-checker.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import type { Opened, OpenTask } from './check-thread.ts';
 

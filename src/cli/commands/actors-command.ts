@@ -1,14 +1,14 @@
 import { Command } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
-import { type PostgresOptions, postgresSettings } from '../../actor-system/backends/postgres/options.ts';
-import { checkSchema } from '../../actor-system/backends/postgres/stored/check.ts';
+import { type PostgresOptions, postgresSettings } from '../../durable/backends/postgres/options.ts';
+import { checkSchema } from '../../durable/backends/postgres/stored/check.ts';
 import {
   type ActorsReport,
   type CheckActorsOptions,
   checkActors,
-} from '../../actor-system/stored/check-actors.ts';
-import { openStoredActors } from '../../actor-system/stored/stored-actors.ts';
+} from '../../durable/stored/check-actors.ts';
+import { openStoredActors } from '../../durable/stored/stored-actors.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
 import { jsonLine } from '../../tools/inspector/http.ts';

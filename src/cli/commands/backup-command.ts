@@ -1,13 +1,13 @@
 import { Command } from 'commander';
 import { programNameIn } from '../../../actors/core/user-programs.ts';
 import { readClusterFile } from '../../../actors/storage/folder/cluster-file.ts';
-import { type PostgresSettings, postgresSettings } from '../../actor-system/backends/postgres/options.ts';
-import { backUpSchema } from '../../actor-system/backends/postgres/stored/back-up.ts';
-import { backUpFolder } from '../../actor-system/stored/back-up-folder.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
+import { type PostgresSettings, postgresSettings } from '../../durable/backends/postgres/options.ts';
+import { backUpSchema } from '../../durable/backends/postgres/stored/back-up.ts';
+import { backUpFolder } from '../../durable/stored/back-up-folder.ts';
 import { UnsupportedError } from '../../errors.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import {

@@ -1,17 +1,17 @@
 import { Command, Option } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
-import { disableActorTable } from '../../actor-system/backends/postgres/actor-table/switch.ts';
-import { reencryptSchema } from '../../actor-system/backends/postgres/encryption/reencrypt.ts';
+import { disableActorTable } from '../../durable/backends/postgres/actor-table/switch.ts';
+import { reencryptSchema } from '../../durable/backends/postgres/encryption/reencrypt.ts';
 import {
   DEFAULT_SCHEMA,
   DEFAULT_SHARDS,
   type PostgresSettings,
   postgresSettings,
   SCHEMA_RULE,
-} from '../../actor-system/backends/postgres/options.ts';
-import { connectionFor } from '../../actor-system/backends/postgres/sql/connections.ts';
-import { findSchema, noSchemaError } from '../../actor-system/backends/postgres/sql/open-schema.ts';
-import { migrationSql, schemaSql } from '../../actor-system/backends/postgres/sql/schema.ts';
+} from '../../durable/backends/postgres/options.ts';
+import { connectionFor } from '../../durable/backends/postgres/sql/connections.ts';
+import { findSchema, noSchemaError } from '../../durable/backends/postgres/sql/open-schema.ts';
+import { migrationSql, schemaSql } from '../../durable/backends/postgres/sql/schema.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { writeError, writeOut } from '../output/streams.ts';

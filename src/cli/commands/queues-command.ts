@@ -1,12 +1,12 @@
 import { Command, Option } from 'commander';
-import type { QueueWorker } from '../../../machines/actor-system/messages/queues.ts';
-import { JOB_PHASES } from '../../../machines/actor-system/messages/queues.ts';
-import type { JobFilter } from '../../actor-system/queues/types.ts';
+import type { QueueWorker } from '../../durable/messages/queues.ts';
+import { JOB_PHASES } from '../../durable/messages/queues.ts';
+import type { JobFilter } from '../../durable/queues/types.ts';
+import type { Json } from '../../durable/web/json.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
 import { blockedText, INCOMPLETE_TEXT, limitsOfQueue } from '../../tools/inspector/api/limits-text.ts';
 import type { JsonQueue, QueueAction, QueueName } from '../../tools/inspector/api/operator.ts';
-import type { Json } from '../../web/json.ts';
 import { printItems } from '../actors/read-commands.ts';
 import { addSubcommand, type Work } from '../actors/subcommand.ts';
 import { note, print, printJson, type Terminal } from '../actors/terminal.ts';

@@ -1,9 +1,9 @@
 import { Command, Option } from 'commander';
-import { DEFAULT_SCHEMA, type PostgresOptions } from '../../actor-system/backends/postgres/options.ts';
-import { restoreBackup } from '../../actor-system/backends/restore-backup.ts';
 import type { RestoreOptions } from '../../cluster/backup/restore-backup.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
+import { DEFAULT_SCHEMA, type PostgresOptions } from '../../durable/backends/postgres/options.ts';
+import { restoreBackup } from '../../durable/backends/restore-backup.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { withConfigFile } from '../config-file.ts';
 import { memberList } from '../network-arguments.ts';

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Command } from 'commander';
+import type { Json } from '../../durable/web/json.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
 import { shortened } from '../../support/text.ts';
 import type { JsonSchedule, ScheduleName, ScheduleRequest } from '../../tools/inspector/api/operator.ts';
 import { scheduleProblemOf } from '../../tools/inspector/api/schedule-text.ts';
-import type { Json } from '../../web/json.ts';
 import { printItems } from '../actors/read-commands.ts';
 import { addSubcommand, type Run, type Work } from '../actors/subcommand.ts';
 import { note, print, printJson, type Terminal } from '../actors/terminal.ts';

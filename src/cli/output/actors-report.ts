@@ -1,7 +1,7 @@
 import { inert } from '../../../actors/support/inert.ts';
-import type { Cause } from '../../actor-system/stored/actor-checker.ts';
-import type { ActorGroup } from '../../actor-system/stored/actor-groups.ts';
-import type { ActorsReport } from '../../actor-system/stored/check-actors.ts';
+import type { Cause } from '../../durable/stored/actor-checker.ts';
+import type { ActorGroup } from '../../durable/stored/actor-groups.ts';
+import type { ActorsReport } from '../../durable/stored/check-actors.ts';
 import { actorsText } from '../actors/wording.ts';
 
 const ID_LENGTH_MAX = 60;

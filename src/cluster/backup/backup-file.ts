@@ -74,6 +74,11 @@ export interface BackupSource {
   readonly keyring: Keyring;
 }
 
+/** A backup that has been verified. */
+export interface Source extends BackupSource {
+  readonly header: BackupHeader;
+}
+
 /**
  * Writes a backup to a temporary file and then renames it, so that `path` never holds a partial backup.
  * Replaces an existing file.

@@ -24,7 +24,6 @@ import {
   text,
   whole,
 } from '../../../actors/support/options.ts';
-import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
 import { openChunk, type SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { SnapshotInstall } from '../../../machines/replication/snapshots/snapshot-install.ts';
 import {
@@ -45,12 +44,13 @@ import {
   type Checked,
   checkBackup,
   piecesOf,
+  type Source,
+  type ThreadPage,
 } from './backup-file.ts';
 import { type Progress, phaseOf, throwIfAborted } from './progress.ts';
-import { FIRST_POSITION, type Source, shardWritesOf, threadsToReplica } from './restore-actors.ts';
 
 /**
- * Options for {@link restoreBackup}. Use `nodes` to restore a cluster that runs in one process, `node` and
+ * Options for `restoreBackup`. Use `nodes` to restore a cluster that runs in one process, `node` and
  * `members` to restore one node of a cluster that spans several machines, or `threads` to restore an actor
  * system without replication. Without any of these or `protocol`, a backup of such a system keeps its number of threads,
  * and a backup of PostgreSQL gets the default number of `createActorSystem`.
@@ -79,12 +79,27 @@ export interface RestoreOptions {
 }
 
 /**
- * The result of {@link restoreBackup}. The backup of an actor system without replication has no log, so its
+ * The result of `restoreBackup`. The backup of an actor system without replication has no log, so its
  * `protocol` and `position` are those with which a cluster that is restored from it starts.
  */
 export interface RestoredBackup extends BackupDescription {
   /** The number of threads, if the new folder is for an actor system without replication. */
   readonly threads?: number;
+}
+
+/** Converts the records of actor systems, whose layout depends on the number of threads. */
+export interface ActorBackups {
+  /** The protocol that the data folder of a system without replication names. */
+  readonly protocol: string;
+  /** The log position at which a cluster starts if it is restored from the backup of such a system. */
+  readonly firstPosition: number;
+  /** Yields batches of writes, with one list for each shard. */
+  shardWritesOf(source: Source, shards: number): AsyncIterable<readonly (readonly JournalWrite[])[]>;
+  threadsToReplica(
+    pages: AsyncIterable<ThreadPage>,
+    threads: number,
+    anchor: unknown,
+  ): AsyncIterable<readonly JournalWrite[]>;
 }
 
 const OPTIONS = required(
@@ -115,7 +130,7 @@ const DRAFT = 'restoring';
 const SESSIONS_SKIPPED = 1_000_000;
 
 /** Creates a data folder from a backup. The package's `restoreBackup` calls this unless it restores to PostgreSQL. */
-export async function restoreBackup(options: RestoreOptions): Promise<RestoredBackup> {
+export async function restoreFolder(options: RestoreOptions, actors: ActorBackups): Promise<RestoredBackup> {
   checkOptions(OPTIONS, options);
   const { nodes = 3, node, members } = options;
   const clusterOption = CLUSTER_OPTIONS.find((name) => options[name] !== undefined);
@@ -131,14 +146,16 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   const { time } = header;
   const description: BackupDescription =
     'threads' in header
-      ? { protocol: options.protocol ?? 'raft', position: FIRST_POSITION, time }
+      ? { protocol: options.protocol ?? 'raft', position: actors.firstPosition, time }
       : { protocol: header.protocol, position: header.position, time };
   const folder = resolve(options.dataDir);
   const threads = options.threads ?? (clusterOption ? undefined : threadsOf(header));
   if (threads !== undefined) {
     const names = numbered(threads);
     await createFolder(folder, names, options.signal, (draft) =>
-      writeNodes(draft, { protocol: ACTORS, nodes: names }, ({ journals }) => fillThreads(source, journals)),
+      writeNodes(draft, { protocol: actors.protocol, nodes: names }, ({ journals }) =>
+        fillThreads(actors.shardWritesOf(source, threads), journals),
+      ),
     );
     return { ...description, threads };
   }
@@ -146,7 +163,9 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   const own = node === undefined ? all : [String(node)];
   await createFolder(folder, own, options.signal, async (draft) => {
     const beginning = PROTOCOLS[protocol].beginAfter(description.position, all);
-    await writeNodes(draft, { protocol, nodes: own }, (writers) => fillReplicas(source, beginning, writers));
+    await writeNodes(draft, { protocol, nodes: own }, (writers) =>
+      fillReplicas(source, actors, beginning, writers),
+    );
     if (node !== undefined)
       memberFileIn(join(draft, folderNameOf(String(node)))).write(
         restoredRecord(protocol, all, digest, 'threads' in header ? undefined : header.source),
@@ -181,21 +200,25 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, number) => String(number));
 }
 
-async function fillThreads(source: Source, journals: readonly BulkWriter[]): Promise<void> {
-  for await (const batch of shardWritesOf(source, journals.length))
+async function fillThreads(
+  batches: ReturnType<ActorBackups['shardWritesOf']>,
+  journals: readonly BulkWriter[],
+): Promise<void> {
+  for await (const batch of batches)
     for (const [thread, writes] of batch.entries())
       if (writes.length > 0) await journals[thread]!.write(writes);
 }
 
 async function fillReplicas(
   source: Source,
+  actors: ActorBackups,
   { anchor, journal }: LogBeginning,
   { journals, stores }: Writers,
 ): Promise<void> {
   const { header } = source;
   const batches =
     'threads' in header
-      ? threadsToReplica(piecesOf(source), header.threads, anchor)
+      ? actors.threadsToReplica(piecesOf(source), header.threads, anchor)
       : restoredWrites(piecesOf(source), header.position, anchor);
   for await (const writes of batches)
     if (writes.length > 0) for (const store of stores) await store.write(writes);

@@ -1,8 +1,8 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
+import { BadRequestError } from '../../durable/web/requests.ts';
 import { BadOptionError } from '../../errors.ts';
-import { BadRequestError } from '../../web/requests.ts';
 
 const TOKEN = /^[\w-]{32,256}$/;
 

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { inert } from '../../../actors/support/inert.ts';
-import { PRIVATE_HEADERS } from '../../web/requests.ts';
+import { PRIVATE_HEADERS } from '../../durable/web/requests.ts';
 
 /**
  * These headers stop the page from loading anything but its own files, and from being framed by other pages.

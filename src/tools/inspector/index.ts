@@ -5,11 +5,11 @@
  */
 
 import type { AnyStateMachine } from 'xstate';
-import type { Actors } from '../../actor-system/references/actors.ts';
-import { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
 import { isAnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
+import type { Actors } from '../../durable/references/actors.ts';
+import { BaseActorSystem } from '../../durable/system/base-actor-system.ts';
 import { BadOptionError } from '../../errors.ts';
 import { actorPrompt } from '../shell/page-prompt.ts';
 import { apiRoutesOf } from './api/routes.ts';

@@ -14,7 +14,7 @@ import {
   whole,
 } from '../../../actors/support/options.ts';
 import { isError } from '../../../actors/support/realms.ts';
-import { BadRequestError, bodyOf } from '../../web/requests.ts';
+import { BadRequestError, bodyOf } from '../../durable/web/requests.ts';
 import { Access } from './access.ts';
 import { END_HEADER } from './api/end-marker.ts';
 import { ReadOnlyError, readOnlyInspector } from './api/errors.ts';

@@ -1,9 +1,9 @@
 import type { Chart } from '../../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../../actors/core/inspection/inspection.ts';
 import { checkOption, object, required } from '../../../actors/support/options.ts';
-import { INSPECT_RULE, type Inspect, ObserverAdapter } from '../../actor-system/inspection/observer.ts';
+import { INSPECT_RULE, type Inspect, ObserverAdapter } from '../../durable/inspection/observer.ts';
 
-export type { InspectionObserver } from '../../actor-system/inspection/observer.ts';
+export type { InspectionObserver } from '../../durable/inspection/observer.ts';
 
 /** A page that connects late gets only the last 200 events from `@statelyai/inspect`, and those must include the charts. */
 const REPETITION_EVENTS = 120;

@@ -1,6 +1,6 @@
 import type { EventObject } from 'xstate';
-import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
-import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
+import type { ReplicatedActorSystem } from '../../durable/backends/replicated/replicated-backend.ts';
+import type { ActorSystem } from '../../durable/system/actor-system.ts';
 import type { Action } from '../scenario/actions.ts';
 import { type Argument, type Commands, command, word } from '../scenario/command.ts';
 import { parseJson } from '../scenario/programs/program-values.ts';

@@ -1,5 +1,5 @@
-import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
+import type { ActorSystem } from '../../durable/system/actor-system.ts';
 import { type Action, actionNamed } from '../scenario/actions.ts';
 import { Language, type Place } from '../scenario/language.ts';
 import { ACTOR_ACTIONS, actorCommands } from './actor-commands.ts';

@@ -5,7 +5,7 @@ import { seededRandom } from '../../../actors/core/world.ts';
 import { unpackFrame } from '../../../actors/encoding/codec.ts';
 import { VirtualClock } from '../../../actors/hosts/simulated/virtual-clock.ts';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
-import { note } from '../../machines/actor-system/side-by-side.ts';
+import { note } from '../../src/durable/nodes/side-by-side.ts';
 
 const ADDRESS = 'n/subject/1';
 

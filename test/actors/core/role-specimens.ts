@@ -1,6 +1,6 @@
 import { assign, cancel, createMachine, enqueueActions, raise, sendTo, setup, stateIn } from 'xstate';
-import type { Specimen } from '../../machines/actor-system/side-by-side.ts';
-import { BACK, eventWith, GO, records, STOP } from '../../machines/actor-system/specimens/events.ts';
+import type { Specimen } from '../../src/durable/nodes/side-by-side.ts';
+import { BACK, eventWith, GO, records, STOP } from '../../src/durable/nodes/specimens/events.ts';
 
 const events = [GO, BACK, STOP];
 const retry = (peer: string) => eventWith('retry', { peer });

@@ -4,10 +4,10 @@ import { seededRandom } from '../../../actors/core/world.ts';
 import { RoleUnsupportedError } from '../../../actors/support/errors.ts';
 import fc from '../../fast-check.ts';
 import { isLong } from '../../long.ts';
-import { randomStates, specimenOf } from '../../machines/actor-system/random-machines.ts';
-import { type Specimen, takeNotes, WAITS_MS } from '../../machines/actor-system/side-by-side.ts';
-import { SPECIMENS } from '../../machines/actor-system/specimens/index.ts';
 import { seeds } from '../../seeds.ts';
+import { randomStates, specimenOf } from '../../src/durable/nodes/random-machines.ts';
+import { type Specimen, takeNotes, WAITS_MS } from '../../src/durable/nodes/side-by-side.ts';
+import { SPECIMENS } from '../../src/durable/nodes/specimens/index.ts';
 import { asActor, asRole, noteLog, type Subject } from './lone-role.ts';
 import { ROLE_SPECIMENS } from './role-specimens.ts';
 

@@ -17,7 +17,7 @@ import { useFolderOnce, useTemporaryFolder } from '../../temporary-folder.ts';
 import { throughLog } from '../storage/wal/log-entries.ts';
 
 const CLUSTERS = new URL('test/src/cluster/legacy-data/', ROOT);
-const ACTORS = new URL('test/src/actor-system/upgrades/released-data/', ROOT);
+const ACTORS = new URL('test/src/durable/upgrades/released-data/', ROOT);
 const WITH_TABLES = new URL('raft-format-4.br', CLUSTERS);
 
 describe('checkFolder', () => {

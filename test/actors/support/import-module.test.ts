@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
-import { loadMachines } from '../../../src/actor-system/client/machines-module.ts';
+import { loadMachines } from '../../../src/durable/client/machines-module.ts';
 import { rejectionOf } from '../../errors.ts';
 import { COMPILED } from '../../files.ts';
 import { needs } from '../../requirements.ts';

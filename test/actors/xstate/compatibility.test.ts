@@ -8,7 +8,7 @@ import * as xstate from 'xstate';
 import { checkRole } from '../../../actors/core/role-support.ts';
 import { SUPPORTED_RANGE } from '../../../actors/xstate/compatibility.ts';
 import { checkXStateOf } from '../../../actors/xstate/library.ts';
-import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { userCodeOf } from '../../../src/durable/executor/module/machines-module.ts';
 import { ROOT } from '../../files.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 
@@ -101,7 +101,7 @@ describe('the XState adapter', () => {
       .with.property('code', CODE);
   });
 
-  for (const module of ['src/index', 'src/tools/testing/index', 'machines/index'])
+  for (const module of ['src/index', 'src/durable/testing/index', 'machines/index'])
     it(`rejects the import of ${module} if the installed XState lacks an export`, () => {
       const url = JSON.stringify(pathToFileURL(pathOf(`dist/${module}.js`)));
       const { output } = runWithoutAssign('--eval', `import(${url}).catch(({ code }) => console.log(code))`);

@@ -11,7 +11,7 @@ import { moduleBeside, ROOT } from '../../files.ts';
 import { usePostgres } from '../../postgres-server.ts';
 import { needs } from '../../requirements.ts';
 import { until } from '../../until.ts';
-import { STEADY_LEASE } from '../actor-system/harness.ts';
+import { STEADY_LEASE } from '../durable/harness.ts';
 import { ended, Workplace } from './synod-process.ts';
 
 const SYNOD = [process.execPath, fileURLToPath(new URL('dist/src/cli/main.js', ROOT))]
@@ -42,7 +42,7 @@ describe('the help of the command line', () => {
     );
     const address = await freeAddress();
     await using _system = await createActorSystem({
-      machines: moduleBeside('../actor-system/upgrades/large-actor-machines', import.meta.url),
+      machines: moduleBeside('../durable/upgrades/large-actor-machines', import.meta.url),
       postgres: { connectionString: server().url, shards: 1, ...STEADY_LEASE },
     });
     const start = async (name: string, prefix = '') => {

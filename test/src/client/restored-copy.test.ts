@@ -2,10 +2,10 @@ import { expect } from 'chai';
 import { assign, createMachine } from 'xstate';
 import type { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../../src/cluster/protocols.ts';
+import { TestWorld } from '../../../src/durable/testing/test-world.ts';
+import type { TestSystem } from '../../../src/durable/testing/types.ts';
 import { kv, openKeyValueStore } from '../../../src/index.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/index.ts';
-import { TestWorld } from '../../../src/tools/testing/test-world.ts';
-import type { TestSystem } from '../../../src/tools/testing/types.ts';
 
 /** Copies the disks of all nodes. Returns a function that puts the copies back. */
 function copyDisks(host: SimulatedHost): () => void {

@@ -66,8 +66,8 @@ describe('an idle cluster: eventual', () => {
 
 describe('an idle replicated actor system', () => {
   it('sends no messages, even though it checks its executors for hangs', async () => {
-    await using system = await createActorSystem<typeof import('../actor-system/machines.ts')>({
-      machines: moduleBeside('../actor-system/machines', import.meta.url),
+    await using system = await createActorSystem<typeof import('../durable/machines.ts')>({
+      machines: moduleBeside('../durable/machines', import.meta.url),
       replicate: { protocol: 'raft', nodes: 3 },
       // This is short enough that the cluster would never be idle if the checks used messages.
       hungMs: 2500,

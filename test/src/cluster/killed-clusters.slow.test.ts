@@ -7,7 +7,7 @@ import { ROOT } from '../../files.ts';
 import { unpackFolder } from '../../packed-folder.ts';
 import { WAIT_MS_MAX } from '../../timeouts.ts';
 import { until } from '../../until.ts';
-import { temporaryPaths } from '../actor-system/harness.ts';
+import { temporaryPaths } from '../durable/harness.ts';
 import {
   BINARY,
   KEYS,

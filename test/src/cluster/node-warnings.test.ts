@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { SynodError } from '../../../actors/support/errors.ts';
-import { ScheduleSkippingError } from '../../../machines/actor-system/api/schedules/errors.ts';
-import { failureWarner } from '../../../src/actor-system/client/failure-warnings.ts';
 import { nodeWarningCallback } from '../../../src/cluster/node-warnings.ts';
+import { failureWarner } from '../../../src/durable/client/failure-warnings.ts';
+import { ScheduleSkippingError } from '../../../src/durable/logic/schedules/errors.ts';
 import { flushEqualWarnings } from '../../../src/support/equal-warnings.ts';
 import { catchWarnings } from '../../printed-warnings.ts';
 

@@ -7,7 +7,7 @@ import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { temporaryFolder } from '../../../src/support/temporary-folder.ts';
 import { ROOT } from '../../files.ts';
 import { packFolder } from '../../packed-folder.ts';
-import { buildRelease } from '../actor-system/upgrades/releases.ts';
+import { buildRelease } from '../durable/upgrades/releases.ts';
 import { CLUSTERS } from './killed-clusters.ts';
 
 const commit = process.argv[2]!;

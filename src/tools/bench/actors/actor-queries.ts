@@ -1,4 +1,4 @@
-import type { ActorSystem } from '../../../actor-system/system/actor-system.ts';
+import type { ActorSystem } from '../../../durable/system/actor-system.ts';
 import { median, rounded } from '../figures.ts';
 import type { WorkloadMachines } from './runtime.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
+import { createActorSystem } from '../../../durable/create-actor-system.ts';
 import { repeat } from '../closed-loop.ts';
 import { rounded } from '../figures.ts';
 import { mappedMegabytes, measureRate } from './many-actors.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
+import { createActorSystem } from '../../../durable/create-actor-system.ts';
 import { rounded } from '../figures.ts';
 import { type MeasuredSystem, openReplicatedLog } from '../measured-system.ts';
 import { makeWorkload } from '../workload.ts';

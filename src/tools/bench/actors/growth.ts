@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { createActor, toPromise } from '../../../../actors/xstate/library.ts';
-import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
-import type { ActorSystem } from '../../../actor-system/system/actor-system.ts';
+import { createActorSystem } from '../../../durable/create-actor-system.ts';
+import type { ActorSystem } from '../../../durable/system/actor-system.ts';
 import { repeat } from '../closed-loop.ts';
 import { median, rounded } from '../figures.ts';
 import { measureInTurns, type Subject } from '../turns.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
-import type { ActorSystem } from '../../../actor-system/system/actor-system.ts';
+import { createActorSystem } from '../../../durable/create-actor-system.ts';
+import type { ActorSystem } from '../../../durable/system/actor-system.ts';
 import { repeat } from '../closed-loop.ts';
 import { rounded } from '../figures.ts';
 import { PROGRESS_MS } from '../turns.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
-import type { BaseActorSystem } from '../../../actor-system/system/base-actor-system.ts';
+import { createActorSystem } from '../../../durable/create-actor-system.ts';
+import type { BaseActorSystem } from '../../../durable/system/base-actor-system.ts';
 import { repeat, type StartOperation } from '../closed-loop.ts';
 import { rounded } from '../figures.ts';
 import { measureLoad } from '../turns.ts';

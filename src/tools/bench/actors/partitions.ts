@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
-import type { ReplicatedActorSystem } from '../../../actor-system/backends/replicated/replicated-backend.ts';
-import { openReplicated } from '../../../actor-system/backends/replicated/replicated-backend.ts';
-import { loadMachines } from '../../../actor-system/client/machines-module.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
 import { createProcessHost } from '../../../cluster/create-on-hosts.ts';
 import { settingsBetweenHosts } from '../../../cluster/network/multi-host-settings.ts';
 import { PROTOCOLS } from '../../../cluster/protocols.ts';
+import type { ReplicatedActorSystem } from '../../../durable/backends/replicated/replicated-backend.ts';
+import { openReplicated } from '../../../durable/backends/replicated/replicated-backend.ts';
+import { loadMachines } from '../../../durable/client/machines-module.ts';
+import { replicatedSystem } from '../../../durable/programs/replicated.ts';
 import { rounded } from '../figures.ts';
 import {
   type ActorBenchOptions,

@@ -1,6 +1,6 @@
 import { extname } from 'node:path';
-import type { ActorSystem } from '../../../actor-system/system/actor-system.ts';
 import type { NodeGroup } from '../../../cluster/node-group.ts';
+import type { ActorSystem } from '../../../durable/system/actor-system.ts';
 import type { BenchOptions } from '../bench.ts';
 import type { TurnOptions } from '../turns.ts';
 

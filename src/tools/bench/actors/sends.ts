@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
+import { createActorSystem } from '../../../durable/create-actor-system.ts';
 import type { StartOperation } from '../closed-loop.ts';
 import { cpuTimeUs, mediansOf } from '../figures.ts';
 import { measureInTurns, measureLoad, type Subject } from '../turns.ts';

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import type { AnyEventObject, MachineContext } from 'xstate';
 import { assign, enqueueActions, fromPromise, setup } from '../../../../actors/xstate/library.ts';
-import { reply } from '../../../../machines/actor-system/api/responses.ts';
-import { fromSteps } from '../../../../machines/actor-system/api/steps/from-steps.ts';
-import type { Steps, StepsLogic } from '../../../../machines/actor-system/api/steps/types.ts';
 import type { Statechart } from '../../../../machines/shared/statechart.ts';
+import { reply } from '../../../durable/logic/responses.ts';
+import { fromSteps } from '../../../durable/logic/steps/from-steps.ts';
+import type { Steps, StepsLogic } from '../../../durable/logic/steps/types.ts';
 
 type Increment = { type: 'increment' };
 type Add = { type: 'add'; by: number };

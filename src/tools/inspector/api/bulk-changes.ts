@@ -10,10 +10,10 @@ import {
   optionsOf,
   required,
 } from '../../../../actors/support/options.ts';
-import type { ActorFinder } from '../../../actor-system/operating/actor-reader.ts';
-import { FailureHandledError } from '../../../actor-system/operating/caller-check.ts';
-import { changeAll } from '../../../actor-system/operating/pause.ts';
-import { retryActors } from '../../../actor-system/operating/retry.ts';
+import type { ActorFinder } from '../../../durable/operating/actor-reader.ts';
+import { FailureHandledError } from '../../../durable/operating/caller-check.ts';
+import { changeAll } from '../../../durable/operating/pause.ts';
+import { retryActors } from '../../../durable/operating/retry.ts';
 import type {
   ActorFilter,
   ActorSummary,
@@ -21,8 +21,8 @@ import type {
   PauseCounts,
   ResumeCounts,
   RetryCounts,
-} from '../../../actor-system/operating/types.ts';
-import type { Actors } from '../../../actor-system/references/actors.ts';
+} from '../../../durable/operating/types.ts';
+import type { Actors } from '../../../durable/references/actors.ts';
 import { type ApiError, apiErrorOf } from './errors.ts';
 import { rejectSchedules } from './local-operator.ts';
 import type { ActorName } from './operator.ts';

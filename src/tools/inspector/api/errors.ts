@@ -1,6 +1,6 @@
 import { isSynodError, SynodError } from '../../../../actors/support/errors.ts';
-import { describeThrown } from '../../../../machines/actor-system/api/thrown.ts';
-import { issuesOf } from '../../../web/requests.ts';
+import { describeThrown } from '../../../durable/logic/thrown.ts';
+import { issuesOf } from '../../../durable/web/requests.ts';
 
 /** A change was requested from a source that only allows reading. Nothing was changed. */
 export class ReadOnlyError extends SynodError {

@@ -2,8 +2,8 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { isSynodError, NotReachedError, SynodError } from '../../../../actors/support/errors.ts';
-import type { ActorFilter, ActorSummary, DeadLetterFilter } from '../../../actor-system/operating/types.ts';
-import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts';
+import type { ActorFilter, ActorSummary, DeadLetterFilter } from '../../../durable/operating/types.ts';
+import type { JobFilter, QueuedJob } from '../../../durable/queues/types.ts';
 import { END_HEADER, END_HEADERS, END_LINE } from './end-marker.ts';
 import type {
   ActorName,

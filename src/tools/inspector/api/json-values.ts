@@ -1,8 +1,7 @@
 /* The JSON form that operators see, which shows any value and truncates large ones. See docs/reference/routes.md. */
 import { types } from 'node:util';
 import { classNameOf, isError, isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { RemoteActor } from '../../../../machines/actor-system/api/remote-actor.ts';
-import { BadOptionError } from '../../../errors.ts';
+import { RemoteActor } from '../../../durable/logic/remote-actor.ts';
 import {
   DEPTH_MAX,
   escapedKey,
@@ -12,7 +11,8 @@ import {
   matching,
   primitiveToJson,
   TAGS,
-} from '../../../web/json.ts';
+} from '../../../durable/web/json.ts';
+import { BadOptionError } from '../../../errors.ts';
 
 export type { Json, JsonObject };
 

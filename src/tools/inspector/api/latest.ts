@@ -1,10 +1,10 @@
 import { checkOption, oneOf, required, text, whole } from '../../../../actors/support/options.ts';
-import type { StepsContext } from '../../../../machines/actor-system/api/steps/types.ts';
-import { keyOf } from '../../../../machines/actor-system/messages/addresses.ts';
-import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
-import { forEachActor } from '../../../actor-system/operating/for-each-actor.ts';
-import { latestFirst } from '../../../actor-system/operating/latest-actors.ts';
-import type { ActorDescription, ActorFilter, ActorSummary } from '../../../actor-system/operating/types.ts';
+import type { StepsContext } from '../../../durable/logic/steps/types.ts';
+import { keyOf } from '../../../durable/messages/addresses.ts';
+import type { ActorReader } from '../../../durable/operating/actor-reader.ts';
+import { forEachActor } from '../../../durable/operating/for-each-actor.ts';
+import { latestFirst } from '../../../durable/operating/latest-actors.ts';
+import type { ActorDescription, ActorFilter, ActorSummary } from '../../../durable/operating/types.ts';
 import { shortened } from '../../../support/text.ts';
 import { patternOf } from './failure-patterns.ts';
 import { toJson } from './json-values.ts';

@@ -1,4 +1,4 @@
-import type { QueueLimits } from '../../../../machines/actor-system/messages/queues.ts';
+import type { QueueLimits } from '../../../durable/messages/queues.ts';
 import type { JsonQueue } from './operator.ts';
 
 export const LIMIT_SCOPES = [

@@ -10,48 +10,44 @@ import {
   text,
   whole,
 } from '../../../../actors/support/options.ts';
-import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
-import type { StepsContext } from '../../../../machines/actor-system/api/steps/types.ts';
-import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
-import { namesOf } from '../../../../machines/actor-system/messages/addresses.ts';
-import type { Reply } from '../../../../machines/actor-system/messages/client-messages.ts';
-import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
-import type { QueueLimits } from '../../../../machines/actor-system/messages/queues.ts';
-import { SCHEDULE_MACHINE } from '../../../../machines/actor-system/messages/schedules.ts';
-import {
-  actorStatusOf,
-  type GroupCount,
-  stateValueOf,
-} from '../../../../machines/actor-system/messages/summary.ts';
-import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
-import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../actor-system/client/call-limits.ts';
-import { ActorFailedError } from '../../../actor-system/client/errors.ts';
-import { describeActor } from '../../../actor-system/client/outcomes.ts';
-import type { WaitOptions } from '../../../actor-system/client/types.ts';
-import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
-import { CallerCheck } from '../../../actor-system/operating/caller-check.ts';
-import { cancelActor } from '../../../actor-system/operating/cancel.ts';
-import { countsOf } from '../../../actor-system/operating/counts.ts';
-import { inBatches } from '../../../actor-system/operating/for-each-actor.ts';
-import { submitRetry } from '../../../actor-system/operating/retry.ts';
+import type { ActorClient } from '../../../durable/client/actor-client.ts';
+import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../durable/client/call-limits.ts';
+import { ActorFailedError } from '../../../durable/client/errors.ts';
+import { describeActor } from '../../../durable/client/outcomes.ts';
+import type { WaitOptions } from '../../../durable/client/types.ts';
+import { ACTOR_ID } from '../../../durable/logic/addressing.ts';
+import type { StepsContext } from '../../../durable/logic/steps/types.ts';
+import type { ActorKey } from '../../../durable/messages/addresses.ts';
+import { namesOf } from '../../../durable/messages/addresses.ts';
+import type { Reply } from '../../../durable/messages/client-messages.ts';
+import type { Operation } from '../../../durable/messages/operations.ts';
+import type { QueueLimits } from '../../../durable/messages/queues.ts';
+import { SCHEDULE_MACHINE } from '../../../durable/messages/schedules.ts';
+import { actorStatusOf, type GroupCount, stateValueOf } from '../../../durable/messages/summary.ts';
+import type { ActorReader } from '../../../durable/operating/actor-reader.ts';
+import { CallerCheck } from '../../../durable/operating/caller-check.ts';
+import { cancelActor } from '../../../durable/operating/cancel.ts';
+import { countsOf } from '../../../durable/operating/counts.ts';
+import { inBatches } from '../../../durable/operating/for-each-actor.ts';
+import { submitRetry } from '../../../durable/operating/retry.ts';
 import type {
   ActorFilter,
   ActorSummary,
   DeadLetterFilter,
   InvocationDescription,
   RecordedEvent,
-} from '../../../actor-system/operating/types.ts';
-import type { QueueOperations } from '../../../actor-system/queues/queue-reference.ts';
-import type { JobFilter, QueuedJob } from '../../../actor-system/queues/types.ts';
-import type { ScheduleReference } from '../../../actor-system/references/schedule-reference.ts';
-import { readSchedule, readSchedules } from '../../../actor-system/schedules/read-schedules.ts';
+} from '../../../durable/operating/types.ts';
+import type { QueueOperations } from '../../../durable/queues/queue-reference.ts';
+import type { JobFilter, QueuedJob } from '../../../durable/queues/types.ts';
+import type { ScheduleReference } from '../../../durable/references/schedule-reference.ts';
+import { readSchedule, readSchedules } from '../../../durable/schedules/read-schedules.ts';
 import type {
   ScheduleChanges,
   ScheduleDefinition,
   ScheduleDescription,
   ScheduledRun,
-} from '../../../actor-system/schedules/types.ts';
-import { eventCheck } from '../../../web/requests.ts';
+} from '../../../durable/schedules/types.ts';
+import { eventCheck } from '../../../durable/web/requests.ts';
 import { apiErrorOf, ReadOnlyError } from './errors.ts';
 import { fromJson, type Json, type JsonObject, toJson } from './json-values.ts';
 import { reasonOf } from './latest.ts';

@@ -1,6 +1,6 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { type Chart, chartOf } from '../../../../actors/core/inspection/chart.ts';
-import { functionOf } from '../../../../machines/actor-system/api/steps/definition.ts';
+import { functionOf } from '../../../durable/logic/steps/definition.ts';
 
 /** Machines refer to their charts by index, because a machine can be its own descendant. */
 export interface MachineCharts {

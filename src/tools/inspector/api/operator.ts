@@ -1,6 +1,6 @@
 import type { StateValue } from 'xstate';
-import type { SteerOperation } from '../../../../machines/actor-system/messages/operations/steer.ts';
-import type { ActorStatus } from '../../../../machines/actor-system/messages/summary.ts';
+import type { SteerOperation } from '../../../durable/messages/operations/steer.ts';
+import type { ActorStatus } from '../../../durable/messages/summary.ts';
 import type {
   ActorCounts,
   ActorDescription,
@@ -12,9 +12,9 @@ import type {
   InvocationDescription,
   TimelineStep,
   TimerDescription,
-} from '../../../actor-system/operating/types.ts';
-import type { JobFilter, QueueDescription, QueuedJob } from '../../../actor-system/queues/types.ts';
-import type { ScheduleDescription, ScheduledRun } from '../../../actor-system/schedules/types.ts';
+} from '../../../durable/operating/types.ts';
+import type { JobFilter, QueueDescription, QueuedJob } from '../../../durable/queues/types.ts';
+import type { ScheduleDescription, ScheduledRun } from '../../../durable/schedules/types.ts';
 import type { ApiError } from './errors.ts';
 import type { Json, JsonObject } from './json-values.ts';
 

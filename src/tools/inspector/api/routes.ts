@@ -3,11 +3,11 @@
 import { types } from 'node:util';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { checkOption, checkOptions, flag, optionsOf } from '../../../../actors/support/options.ts';
-import type { ActorFilter } from '../../../actor-system/operating/types.ts';
-import type { Actors } from '../../../actor-system/references/actors.ts';
-import { BaseActorSystem } from '../../../actor-system/system/base-actor-system.ts';
-import type { Processes } from '../../../actor-system/system/processes.ts';
-import { BadRequestError, BODY_BYTES_MAX, keyInHeader, statusOf } from '../../../web/requests.ts';
+import type { ActorFilter } from '../../../durable/operating/types.ts';
+import type { Actors } from '../../../durable/references/actors.ts';
+import { BaseActorSystem } from '../../../durable/system/base-actor-system.ts';
+import type { Processes } from '../../../durable/system/processes.ts';
+import { BadRequestError, BODY_BYTES_MAX, keyInHeader, statusOf } from '../../../durable/web/requests.ts';
 import { HEADERS, type HttpReply, jsonLine, jsonReply } from '../http.ts';
 import { type BulkKind, changeInBulk } from './bulk-changes.ts';
 import { END_HEADERS, END_LINE } from './end-marker.ts';

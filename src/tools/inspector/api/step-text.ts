@@ -1,5 +1,5 @@
-import { DUE, labelOf } from '../../../../machines/actor-system/api/steps/definition.ts';
-import type { AwaitedActor } from '../../../actor-system/operating/types.ts';
+import { DUE, labelOf } from '../../../durable/logic/steps/definition.ts';
+import type { AwaitedActor } from '../../../durable/operating/types.ts';
 import { ATTEMPT_ENDED, timerText } from '../drawing/timer-text.ts';
 import type { JsonObject } from './json-values.ts';
 import type { JsonDescription, JsonState, JsonStep } from './operator.ts';

@@ -1,5 +1,5 @@
 /* The wording of delays, which the charts, the page and `synod actors` share. */
-import type { TimerDescription } from '../../../actor-system/operating/types.ts';
+import type { TimerDescription } from '../../../durable/operating/types.ts';
 
 const DELAY_UNITS = [
   ['d', 86_400_000],

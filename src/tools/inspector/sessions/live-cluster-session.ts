@@ -1,10 +1,10 @@
-import type { Actors } from '../../../actor-system/references/actors.ts';
 import type { AnyCluster } from '../../../cluster/any-cluster.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
 import { NodeGroup } from '../../../cluster/node-group.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
+import type { Actors } from '../../../durable/references/actors.ts';
 import type { Prompt } from '../../shell/page-prompt.ts';
 import { pagePrompt } from '../../shell/page-prompt.ts';
 import { isLocal } from '../../shell/remedies.ts';

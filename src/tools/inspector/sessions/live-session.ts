@@ -1,8 +1,8 @@
 import type { TraceRecord } from '../../../../actors/core/inspection/trace.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { isSynodError } from '../../../../actors/support/errors.ts';
-import type { Actors } from '../../../actor-system/references/actors.ts';
 import { NodeGroup } from '../../../cluster/node-group.ts';
+import type { Actors } from '../../../durable/references/actors.ts';
 import { withinTime } from '../../../support/time-limit.ts';
 import type { Prompt } from '../../shell/page-prompt.ts';
 import { isShown } from '../events.ts';

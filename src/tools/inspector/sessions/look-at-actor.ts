@@ -2,8 +2,8 @@ import { nodeOf, roleOf } from '../../../../actors/core/address.ts';
 import { inspectable } from '../../../../actors/core/inspection/inspection.ts';
 import { type ActorSelection, viewsOf } from '../../../../actors/core/inspection/views.ts';
 import { isSynodError } from '../../../../actors/support/errors.ts';
-import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
-import type { Actors } from '../../../actor-system/references/actors.ts';
+import { ACTOR_ID } from '../../../durable/logic/addressing.ts';
+import type { Actors } from '../../../durable/references/actors.ts';
 import type { LookAnswer } from '../messages.ts';
 
 /**

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
 import { type AnyStateMachine, type AnyStateNode, and, not, setup } from 'xstate';
 import { type ChartState, type ChartTransition, chartOf } from '../../../../actors/core/inspection/chart.ts';
-import { shardMachine as shard } from '../../../../machines/actor-system/shard/shard-machine.ts';
 import * as machines from '../../../../machines/index.ts';
 import { lessor } from '../../../../machines/replication/primary/leases/lessor.ts';
 import { primary } from '../../../../machines/replication/primary/primary.ts';
+import { shardMachine as shard } from '../../../../src/durable/shard/shard-machine.ts';
 
 const example = setup({
   types: { context: {} as { total: number } },

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
-import { restoreBackup } from '../../../../src/cluster/backup/restore-backup.ts';
 import type { Cluster } from '../../../../src/cluster/cluster.ts';
 import { connectCluster } from '../../../../src/cluster/connect-cluster.ts';
 import type { ProtocolName } from '../../../../src/cluster/protocols.ts';
+import { restoreBackup } from '../../../../src/durable/backends/restore-backup.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import type { Launch, Report, Site } from './site.ts';
 

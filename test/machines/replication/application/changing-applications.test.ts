@@ -4,7 +4,7 @@ import { seededRandom } from '../../../../actors/core/world.ts';
 import { backupSourcesOf } from '../../../../src/cluster/cluster-status.ts';
 import { codeOf, rejectionIfAny, rejectionOf } from '../../../errors.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
-import { counters } from '../../../src/actor-system/counters.ts';
+import { counters } from '../../../src/durable/counters.ts';
 import { counter } from '../counter.ts';
 import { Deployments } from './deployments.ts';
 

@@ -7,7 +7,7 @@ import type { DiskSettings, NetworkSettings } from '../../../../actors/hosts/sim
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { type Drive, driverOf } from '../../../drive.ts';
-import { counters } from '../../../src/actor-system/counters.ts';
+import { counters } from '../../../src/durable/counters.ts';
 import { counter } from '../counter.ts';
 
 interface Options {

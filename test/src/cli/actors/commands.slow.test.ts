@@ -359,7 +359,7 @@ describe('synod actors --data', () => {
     it(`reads a ${name} folder of a release without an index`, async () => {
       using workplace = new Workplace();
       const dataDir = join(workplace.path, 'data');
-      unpackFolder(new URL(`test/src/actor-system/upgrades/released-data/${name}.br`, ROOT), dataDir);
+      unpackFolder(new URL(`test/src/durable/upgrades/released-data/${name}.br`, ROOT), dataDir);
       const json = async (line: string) =>
         jsonLines((await runActors([...words(line), '--json', '--data', dataDir])).stdout);
       const listed = await runActors(['list', '--status', 'error', '--json', '--data', dataDir]);

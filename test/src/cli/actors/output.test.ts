@@ -1,13 +1,13 @@
 import { expect } from 'chai';
+import { withCommands } from '../../../../src/cli/actors/remedies.ts';
+import { aligned } from '../../../../src/cli/actors/table.ts';
+import { LoggedProgress } from '../../../../src/cli/output/progress-bar.ts';
 import {
   ActorEndedError,
   ActorFailedError,
   CannotRetryError,
   NoSuchActorError,
-} from '../../../../src/actor-system/client/errors.ts';
-import { withCommands } from '../../../../src/cli/actors/remedies.ts';
-import { aligned } from '../../../../src/cli/actors/table.ts';
-import { LoggedProgress } from '../../../../src/cli/output/progress-bar.ts';
+} from '../../../../src/durable/client/errors.ts';
 import { TimeoutError } from '../../../../src/errors.ts';
 import type { JsonDescription } from '../../../../src/tools/inspector/api/operator.ts';
 import { shownLines } from './description-text.ts';

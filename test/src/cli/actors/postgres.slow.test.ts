@@ -55,7 +55,7 @@ describe('the command line on PostgreSQL', () => {
       workplace.run(['actors', 'check', '--json', '--machines', fileURLToPath(module), ...source('reader')]);
     const same = await check(MACHINES);
     expect(JSON.parse(same.stdout)).to.include({ actors: 4, unchanged: 3, failed: 1 });
-    const other = await check(moduleBeside('../../actor-system/backup/machines', import.meta.url));
+    const other = await check(moduleBeside('../../durable/backup/machines', import.meta.url));
     expect(JSON.parse(other.stdout)).to.include({ actors: 4, stranded: 3, failed: 1 });
     expect([same.status, other.status]).to.deep.equal([0, 1]);
   });

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createActorSystem, createCluster, kv, openActors, openKeyValueStore } from 'synod';
-import { openStoredActors } from '../../../../src/actor-system/stored/stored-actors.ts';
+import { openStoredActors } from '../../../../src/durable/stored/stored-actors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT } from '../../../timeouts.ts';
-import { counters } from '../../actor-system/counters.ts';
+import { counters } from '../../durable/counters.ts';
 import { Workplace } from '../synod-process.ts';
 
-type Previous = typeof import('../../actor-system/upgrades/previous-machines.ts');
+type Previous = typeof import('../../durable/upgrades/previous-machines.ts');
 
-const moduleOf = (name: string) => moduleBeside(`../../actor-system/upgrades/${name}`, import.meta.url);
+const moduleOf = (name: string) => moduleBeside(`../../durable/upgrades/${name}`, import.meta.url);
 
 function check(workplace: Workplace, machines: string, data: string, ...options: string[]) {
   return workplace.run([
@@ -147,7 +147,7 @@ describe('synod actors check', () => {
     it(`reads a ${name} folder that a killed process of an earlier release left`, async () => {
       using workplace = new Workplace();
       const dataDir = join(workplace.path, 'data');
-      unpackFolder(new URL(`test/src/actor-system/upgrades/released-data/${name}.br`, ROOT), dataDir);
+      unpackFolder(new URL(`test/src/durable/upgrades/released-data/${name}.br`, ROOT), dataDir);
       const before = contentOf(dataDir);
       const { status, stdout } = await check(workplace, 'released-data-machines', dataDir, '--json');
       const { actors, causes } = JSON.parse(stdout);

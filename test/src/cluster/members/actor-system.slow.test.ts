@@ -4,8 +4,8 @@ import { moduleBeside } from '../../../files.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { Processes } from './processes.ts';
 
-type Machines = typeof import('../../actor-system/machines.ts');
-const machines = moduleBeside('../../actor-system/machines', import.meta.url);
+type Machines = typeof import('../../durable/machines.ts');
+const machines = moduleBeside('../../durable/machines', import.meta.url);
 
 describe('an actor system with one process per node', () => {
   it("resumes promises and delays when the leader's process is killed", async () => {

@@ -1,6 +1,6 @@
 import { connectActorSystem } from 'synod';
 import { isLong } from '../../../long.ts';
-import { SYSTEM_OPTIONS, WorkloadRounds } from '../../actor-system/workload-rounds.ts';
+import { SYSTEM_OPTIONS, WorkloadRounds } from '../../durable/workload-rounds.ts';
 import { Processes } from './processes.ts';
 
 const DURATION_MS = isLong ? 180_000 : 4_000;

@@ -16,8 +16,8 @@ import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { WAIT_MS_MAX } from '../../../timeouts.ts';
 import { Hosts } from './hosts.ts';
 
-type Machines = typeof import('../../actor-system/machines.ts');
-const machines = moduleBeside('../../actor-system/machines', import.meta.url);
+type Machines = typeof import('../../durable/machines.ts');
+const machines = moduleBeside('../../durable/machines', import.meta.url);
 const quiet = { onNodeEnded: (): void => {}, onWarning: (): void => {} };
 
 describe('a client of a multi-host cluster', () => {

@@ -5,7 +5,7 @@ import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts'
 import { rejectionOf } from '../../../errors.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
-import { temporaryPaths } from '../../actor-system/harness.ts';
+import { temporaryPaths } from '../../durable/harness.ts';
 
 describe('a node whose old copy was refused, and that no peer can repair', () => {
   const newPath = temporaryPaths();

@@ -7,16 +7,16 @@ import { expect } from 'chai';
 import { type ActorSystem, connectActorSystem, createActorSystem } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { FLUSH_BOUNDS_MS } from '../../../../actors/storage/disk/flush-times.ts';
-import { FAMILIES } from '../../../../src/actor-system/monitoring/metric-families.ts';
 import { NodeMetrics } from '../../../../src/cluster/metrics/node-metrics.ts';
 import { loadPrometheus } from '../../../../src/cluster/metrics/prometheus.ts';
+import { FAMILIES } from '../../../../src/durable/monitoring/metric-families.ts';
 import { certificatePath, credentialsOf, writeCredentials } from '../../../certificate-files.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { isInstalled, needs } from '../../../requirements.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
-import { STEADY_LEASE } from '../../actor-system/harness.ts';
+import { STEADY_LEASE } from '../../durable/harness.ts';
 
 const RULES = fileURLToPath(new URL('docs/alerts.yml', ROOT));
 const rules = readFileSync(RULES, 'utf8');

@@ -8,8 +8,8 @@ import { moduleBeside } from '../../../files.ts';
 const [, , dataDir, ref] = process.argv;
 const options = { ref: ref === 'true' };
 
-const machines = moduleBeside('../../actor-system/machines', import.meta.url);
-const system = await createActorSystem<typeof import('../../actor-system/machines.ts')>({
+const machines = moduleBeside('../../durable/machines', import.meta.url);
+const system = await createActorSystem<typeof import('../../durable/machines.ts')>({
   ...options,
   machines,
   dataDir: dataDir!,

@@ -13,7 +13,7 @@ import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { traceExperiment } from '../../../../src/tools/simulation/record.ts';
 import { ROOT } from '../../../files.ts';
 import { until } from '../../../until.ts';
-import { temporaryPaths } from '../../actor-system/harness.ts';
+import { temporaryPaths } from '../../durable/harness.ts';
 import { button, FLAWS, openPage, region, shows, startBrowser } from './browser.ts';
 
 /** Saves a screenshot for the docs if `SYNOD_PICTURES=1` is set. */

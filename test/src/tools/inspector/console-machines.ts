@@ -1,5 +1,5 @@
 import { assign, createMachine, fromPromise, setup } from 'xstate';
-import { withRetry } from '../../../../machines/actor-system/api/retry/with-retry.ts';
+import { withRetry } from '../../../../src/durable/logic/retry/with-retry.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

@@ -1,12 +1,12 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
-import { createActorSystem } from '../../../../src/actor-system/create-actor-system.ts';
-import type { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
+import { createActorSystem } from '../../../../src/durable/create-actor-system.ts';
+import type { ActorSystem } from '../../../../src/durable/system/actor-system.ts';
 import { type TemporaryFolder, temporaryFolder } from '../../../../src/support/temporary-folder.ts';
 import { type InspectorServer, openInspector } from '../../../../src/tools/inspector/index.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { all } from '../../actor-system/operating/systems.ts';
+import { all } from '../../durable/operating/systems.ts';
 import { button, openPage, region, shows, startBrowser } from './browser.ts';
 import { MARKUP } from './console-machines.ts';
 

@@ -8,7 +8,7 @@ import { localEngine as engine } from '../../../../src/tools/inspector/drawing/l
 import type { Detail, Measure } from '../../../../src/tools/inspector/drawing/text.ts';
 import { chartsOf } from '../../../../src/tools/inspector/protocol-charts.ts';
 import { SIMULATED_PROTOCOLS } from '../../../../src/tools/simulation/protocols/index.ts';
-import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
+import { SPECIMENS } from '../../durable/nodes/specimens/index.ts';
 import { faultsOf } from './drawing-faults.ts';
 import * as drawn from './drawn-machines.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { TraceRecord } from '../../../../actors/core/inspection/trace.ts';
-import { createActorSystem } from '../../../../src/actor-system/create-actor-system.ts';
 import { kv } from '../../../../src/applications/key-value-store/application.ts';
 import { createCluster } from '../../../../src/cluster/create-cluster.ts';
+import { createActorSystem } from '../../../../src/durable/create-actor-system.ts';
 import { temporaryFolder } from '../../../../src/support/temporary-folder.ts';
 import { openInspector } from '../../../../src/tools/inspector/index.ts';
 import type { HistoryRecord } from '../../../../src/tools/inspector/messages.ts';
@@ -68,8 +68,8 @@ describe('LiveSession', () => {
   it('shows user machines of in-memory and durable actor systems', async () => {
     const folder = await temporaryFolder();
     for (const dataDir of [undefined, folder.path]) {
-      await using system = await createActorSystem<typeof import('../../actor-system/machines.ts')>({
-        machines: moduleBeside('../../actor-system/machines', import.meta.url),
+      await using system = await createActorSystem<typeof import('../../durable/machines.ts')>({
+        machines: moduleBeside('../../durable/machines', import.meta.url),
         threads: 2,
         ...(dataDir !== undefined && { dataDir }),
       });
@@ -102,8 +102,8 @@ describe('LiveSession', () => {
   });
 
   it('shows a replicated actor on the leader, and on the new leader after a crash', async () => {
-    await using system = await createActorSystem<typeof import('../../actor-system/machines.ts')>({
-      machines: moduleBeside('../../actor-system/machines', import.meta.url),
+    await using system = await createActorSystem<typeof import('../../durable/machines.ts')>({
+      machines: moduleBeside('../../durable/machines', import.meta.url),
       replicate: { protocol: 'raft', nodes: 3 },
     });
     const { cluster } = system;

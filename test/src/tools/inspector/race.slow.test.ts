@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect } from 'chai';
 import { lateReply } from '../../../../fixtures/races/index.ts';
 import { ended, Workplace } from '../../cli/synod-process.ts';
-import { search, traceOf } from '../testing/race-traces.ts';
+import { search, traceOf } from '../../durable/testing/race-traces.ts';
 import { openPage, startBrowser } from './browser.ts';
 
 describe('synod replay with the trace of a race', () => {

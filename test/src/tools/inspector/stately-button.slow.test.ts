@@ -7,7 +7,7 @@ import { buildSync } from 'esbuild';
 import { createActorSystem } from 'synod';
 import { createConsoleHandler, openInspector } from 'synod/inspector';
 import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
-import { configOf } from '../../../../src/actor-system/inspection/machine-config.ts';
+import { configOf } from '../../../../src/durable/inspection/machine-config.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
 import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';

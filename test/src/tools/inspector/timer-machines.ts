@@ -1,5 +1,5 @@
 import { setup } from 'xstate';
-import { cron } from '../../../../machines/actor-system/api/cron.ts';
+import { cron } from '../../../../src/durable/logic/cron.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
+import { createTestSystem } from '../../../../src/durable/testing/index.ts';
 import type { JsonDescription } from '../../../../src/tools/inspector/api/operator.ts';
 import { timerText } from '../../../../src/tools/inspector/drawing/timer-text.ts';
-import { createTestSystem } from '../../../../src/tools/testing/index.ts';
 import { shownLines } from '../../cli/actors/description-text.ts';
 import * as machines from './timer-machines.ts';
 

@@ -22,7 +22,7 @@ import { ClusterShell } from '../../../../src/tools/shell/cluster-shell.ts';
 import { Master } from '../../../../src/tools/shell/master.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
-import { temporaryPaths } from '../../actor-system/harness.ts';
+import { temporaryPaths } from '../../durable/harness.ts';
 import { type Typist, typistOf } from './typist.ts';
 
 const MODULE = moduleBeside('./echo-protocol', import.meta.url);

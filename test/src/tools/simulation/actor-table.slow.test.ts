@@ -1,4 +1,4 @@
-import type { ActorRows } from '../../../../machines/actor-system/shard/state/actor-rows.ts';
+import type { ActorRows } from '../../../../src/durable/shard/state/actor-rows.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';

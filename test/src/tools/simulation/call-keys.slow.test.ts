@@ -1,5 +1,5 @@
-import type { CallKeys } from '../../../../machines/actor-system/shard/delivery/call-keys.ts';
-import type { KeyRecords } from '../../../../machines/actor-system/shard/storage/key-records.ts';
+import type { CallKeys } from '../../../../src/durable/shard/delivery/call-keys.ts';
+import type { KeyRecords } from '../../../../src/durable/shard/storage/key-records.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';

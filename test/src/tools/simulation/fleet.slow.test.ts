@@ -1,7 +1,7 @@
 import { SharedTime } from '../../../../actors/hosts/hosted/shared-time.ts';
-import { Probation } from '../../../../machines/actor-system/shard/probation/probation.ts';
-import { Fitness } from '../../../../src/actor-system/backends/fleet/leases/fitness.ts';
-import { Newcomers } from '../../../../src/actor-system/backends/fleet/leases/newcomers.ts';
+import { Fitness } from '../../../../src/durable/backends/fleet/leases/fitness.ts';
+import { Newcomers } from '../../../../src/durable/backends/fleet/leases/newcomers.ts';
+import { Probation } from '../../../../src/durable/shard/probation/probation.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';

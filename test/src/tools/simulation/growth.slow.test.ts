@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import type { Sessions } from '../../../../machines/actor-system/shard/delivery/sessions.ts';
-import type { Mailboxes } from '../../../../machines/actor-system/shard/mailboxes/mailboxes.ts';
-import type { Replies } from '../../../../machines/actor-system/shard/responses/replies.ts';
-import { readReplies } from '../../../../machines/actor-system/shard/responses/stored-replies.ts';
+import type { Sessions } from '../../../../src/durable/shard/delivery/sessions.ts';
+import type { Mailboxes } from '../../../../src/durable/shard/mailboxes/mailboxes.ts';
+import type { Replies } from '../../../../src/durable/shard/responses/replies.ts';
+import { readReplies } from '../../../../src/durable/shard/responses/stored-replies.ts';
 import { type ExperimentOptions, experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { ActorWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';

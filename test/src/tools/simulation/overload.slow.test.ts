@@ -1,6 +1,6 @@
-import { SendWindow } from '../../../../machines/actor-system/messages/send-window.ts';
-import { Admission } from '../../../../machines/actor-system/shard/delivery/admission.ts';
-import { Backlog } from '../../../../src/actor-system/client/backlog.ts';
+import { Backlog } from '../../../../src/durable/client/backlog.ts';
+import { SendWindow } from '../../../../src/durable/messages/send-window.ts';
+import { Admission } from '../../../../src/durable/shard/delivery/admission.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';

@@ -1,6 +1,6 @@
-import type { Activation } from '../../../../machines/actor-system/executor/activation/activation.ts';
-import type { Family } from '../../../../machines/actor-system/executor/instance/family.ts';
-import type { Activations } from '../../../../machines/actor-system/shard/activations/activations.ts';
+import type { Activation } from '../../../../src/durable/executor/activation/activation.ts';
+import type { Family } from '../../../../src/durable/executor/instance/family.ts';
+import type { Activations } from '../../../../src/durable/shard/activations/activations.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';

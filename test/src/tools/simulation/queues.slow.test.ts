@@ -1,7 +1,7 @@
-import type { Semaphore } from '../../../../machines/actor-system/api/retry/semaphore.ts';
-import type { QueueRecords } from '../../../../machines/actor-system/shard/limiter/queue-records.ts';
-import type { StoredWaiters } from '../../../../machines/actor-system/shard/limiter/stored-waiters.ts';
-import type { PendingStarts } from '../../../../machines/actor-system/shard/queries/pending-starts.ts';
+import type { Semaphore } from '../../../../src/durable/logic/retry/semaphore.ts';
+import type { QueueRecords } from '../../../../src/durable/shard/limiter/queue-records.ts';
+import type { StoredWaiters } from '../../../../src/durable/shard/limiter/stored-waiters.ts';
+import type { PendingStarts } from '../../../../src/durable/shard/queries/pending-starts.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';

@@ -3,20 +3,14 @@ import { createActor } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
-import { connectActors } from '../../../../src/actor-system/backends/replicated/connect-actors.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
+import { connectActors } from '../../../../src/durable/backends/replicated/connect-actors.ts';
 import { driverOf } from '../../../drive.ts';
 import { moduleBeside } from '../../../files.ts';
-import {
-  one,
-  type Specimen,
-  setSleepClock,
-  stateOf,
-  WAITS_MS,
-} from '../../../machines/actor-system/side-by-side.ts';
-import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
 import { seeds } from '../../../seeds.ts';
+import { one, type Specimen, setSleepClock, stateOf, WAITS_MS } from '../../durable/nodes/side-by-side.ts';
+import { SPECIMENS } from '../../durable/nodes/specimens/index.ts';
 
 const NODES = ['0', '1', '2'];
 const STEPS = 12;

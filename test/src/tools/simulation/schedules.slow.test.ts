@@ -1,4 +1,4 @@
-import type { InstanceGate } from '../../../../machines/actor-system/executor/instance/instance-gate.ts';
+import type { InstanceGate } from '../../../../src/durable/executor/instance/instance-gate.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';

@@ -1,5 +1,5 @@
-import type { Lists } from '../../../../machines/actor-system/shard/queries/lists.ts';
-import type { ActorIndex } from '../../../../machines/actor-system/shard/state/actor-index.ts';
+import type { Lists } from '../../../../src/durable/shard/queries/lists.ts';
+import type { ActorIndex } from '../../../../src/durable/shard/state/actor-index.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';

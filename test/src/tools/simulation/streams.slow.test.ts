@@ -1,5 +1,5 @@
-import type { HeldEmits } from '../../../../machines/actor-system/executor/activation/held-emits.ts';
-import type { EventLogs } from '../../../../machines/actor-system/shard/state/event-logs.ts';
+import type { HeldEmits } from '../../../../src/durable/executor/activation/held-emits.ts';
+import type { EventLogs } from '../../../../src/durable/shard/state/event-logs.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';

@@ -1,7 +1,7 @@
 // A process that runs its share of the actors until its parent disconnects. It answers each message with its memory.
 
 import { once } from 'node:events';
-import { createActorSystem } from '../../../../actor-system/create-actor-system.ts';
+import { createActorSystem } from '../../../../durable/create-actor-system.ts';
 import { SYSTEM_SETTINGS } from '../runtime.ts';
 
 // Ctrl-C reaches the whole process group, and the parent then ends its replicas in order.

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ActorSummary } from '../../../../actor-system/operating/types.ts';
+import type { ActorSummary } from '../../../../durable/operating/types.ts';
 import { CONDITION_SYNTAX, quotingHint } from '../../api/attribute-text.ts';
 import { changeRoute, linkTo, route } from '../route.ts';
 import { usePolledLines } from './api.ts';

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { ActorFilter, ActorSummary } from '../../../../actor-system/operating/types.ts';
+import type { ActorFilter, ActorSummary } from '../../../../durable/operating/types.ts';
 import type { BulkProgress, BulkRequest } from '../../api/bulk-changes.ts';
 import type { FailureGroup } from '../../api/latest.ts';
 import { features } from '../features.ts';

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { DUE } from '../../../../../machines/actor-system/api/steps/definition.ts';
+import { DUE } from '../../../../durable/logic/steps/definition.ts';
 import type { JsonHistoryEntry } from '../../api/operator.ts';
 import { internalEventText } from '../../api/step-text.ts';
 import type { Polled } from './api.ts';

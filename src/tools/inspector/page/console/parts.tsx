@@ -1,7 +1,7 @@
 /* Small components that the console's views share. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ActorSummary, AwaitedActor } from '../../../../actor-system/operating/types.ts';
+import type { ActorSummary, AwaitedActor } from '../../../../durable/operating/types.ts';
 import type { ActorName } from '../../api/operator.ts';
 import { waitText } from '../../api/step-text.ts';
 import { spanText } from '../../drawing/timer-text.ts';

@@ -1,4 +1,4 @@
-import type { ActorFilter } from '../../../../actor-system/operating/types.ts';
+import type { ActorFilter } from '../../../../durable/operating/types.ts';
 import { attributesIn } from '../../api/attribute-text.ts';
 import type { FailureGroup } from '../../api/latest.ts';
 import type { ActorGroup } from '../../api/operator.ts';

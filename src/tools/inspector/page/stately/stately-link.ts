@@ -1,7 +1,7 @@
 import { createInspector } from '@statelyai/inspect';
 import type { AnyActorRef } from 'xstate';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
-import { configOf } from '../../../../actor-system/inspection/machine-config.ts';
+import { configOf } from '../../../../durable/inspection/machine-config.ts';
 
 /** The library's default of 10 would cut off nested states. */
 const DEPTH_MAX = 1000;

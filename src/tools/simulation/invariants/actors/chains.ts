@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SnapshotFrom } from 'xstate';
-import type { ActorDescription } from '../../../../actor-system/operating/types.ts';
+import type { ActorDescription } from '../../../../durable/operating/types.ts';
 import {
   type ChainPlan,
   type Link,

@@ -1,4 +1,4 @@
-import type { RetentionSettings } from '../../../../../machines/actor-system/settings.ts';
+import type { RetentionSettings } from '../../../../durable/settings.ts';
 import { END } from '../../protocols/actors/operator/ticket-machine.ts';
 import type { TicketScript } from '../../protocols/actors/operator/ticket-script.ts';
 import type { ActorInvariant } from './invariant.ts';

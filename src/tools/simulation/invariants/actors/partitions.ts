@@ -1,4 +1,4 @@
-import type { ExecutorStatus } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import type { ExecutorStatus } from '../../../../durable/messages/client-messages.ts';
 import type { Strengths } from '../../faults/index.ts';
 import type { Stamp } from '../../protocols/actors/partitions/probe-machine.ts';
 import { Violation } from '../../violation.ts';

@@ -1,17 +1,14 @@
-import type { ActorRecord } from '../../../../../machines/actor-system/data/actor-record.ts';
-import { HEAD } from '../../../../../machines/actor-system/data/event-log.ts';
-import { readTable, TABLES } from '../../../../../machines/actor-system/data/records.ts';
-import { idOf, machineOf } from '../../../../../machines/actor-system/messages/addresses.ts';
-import { INIT } from '../../../../../machines/actor-system/messages/child-events.ts';
-import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
-import { GROUP_COUNT } from '../../../../../machines/actor-system/messages/summary.ts';
-import { haveSameTerms, termOf } from '../../../../../machines/actor-system/messages/terms.ts';
-import { readReplies } from '../../../../../machines/actor-system/shard/responses/stored-replies.ts';
-import { idOfEntry, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
-import {
-  readMachineRecords,
-  searchStateOf,
-} from '../../../../../machines/actor-system/shard/storage/machine-records.ts';
+import type { ActorRecord } from '../../../../durable/data/actor-record.ts';
+import { HEAD } from '../../../../durable/data/event-log.ts';
+import { readTable, TABLES } from '../../../../durable/data/records.ts';
+import { idOf, machineOf } from '../../../../durable/messages/addresses.ts';
+import { INIT } from '../../../../durable/messages/child-events.ts';
+import { chunksOf, SKIPPED } from '../../../../durable/messages/history.ts';
+import { GROUP_COUNT } from '../../../../durable/messages/summary.ts';
+import { haveSameTerms, termOf } from '../../../../durable/messages/terms.ts';
+import { readReplies } from '../../../../durable/shard/responses/stored-replies.ts';
+import { idOfEntry, newGroup } from '../../../../durable/shard/state/index-records.ts';
+import { readMachineRecords, searchStateOf } from '../../../../durable/shard/storage/machine-records.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
 import { inLowerCase, inUpperCase, type LabelContext } from '../../protocols/actors/search/label-machine.ts';
 import type { StoredActor, StoredShard } from '../../protocols/actors/worlds/stored-shard.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { StreamedEvent } from '../../../../actor-system/references/event-types.ts';
+import type { StreamedEvent } from '../../../../durable/references/event-types.ts';
 import { type Narration, TOKENS } from '../../protocols/actors/streams/stream-machines.ts';
 import type { ActorInvariant } from './invariant.ts';
 

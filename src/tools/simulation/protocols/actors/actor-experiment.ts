@@ -1,6 +1,6 @@
 import { pause, type Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
-import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
+import { placeAmong } from '../../../../durable/messages/placement.ts';
 import type { Injector, Strike, WeightedStrikes } from '../../faults/fault.ts';
 import type { FaultName } from '../../faults/index.ts';
 import { delaysEndWhenDue } from '../../invariants/actors/delays-end-when-due.ts';

@@ -9,7 +9,7 @@ import {
   type Rule,
   whole,
 } from '../../../../../actors/support/options.ts';
-import { PARTITIONS_RULE, type RetentionSettings } from '../../../../../machines/actor-system/settings.ts';
+import { PARTITIONS_RULE, type RetentionSettings } from '../../../../durable/settings.ts';
 import { BadOptionError } from '../../../../errors.ts';
 import { pick } from '../../pick.ts';
 import type { Limits } from './recorder/history.ts';

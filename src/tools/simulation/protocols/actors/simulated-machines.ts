@@ -1,7 +1,7 @@
 // The machine module that simulated nodes load.
 import { type Clock, pause } from '../../../../../actors/core/world.ts';
 import { isError } from '../../../../../actors/support/realms.ts';
-import { type Codec, idempotencyKey } from '../../../../../machines/actor-system/index.ts';
+import { type Codec, idempotencyKey } from '../../../../durable/logic/index.ts';
 import type { LinkEnvironment } from './chains/link-machine.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';

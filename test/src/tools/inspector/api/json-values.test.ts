@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { RemoteActor } from '../../../../../machines/actor-system/api/remote-actor.ts';
+import { RemoteActor } from '../../../../../src/durable/logic/remote-actor.ts';
 import { fromJson, toJson } from '../../../../../src/tools/inspector/api/json-values.ts';
 
 describe('the JSON form of values', () => {

@@ -9,8 +9,8 @@ import { ApiRoutes } from '../../../../../src/tools/inspector/api/routes.ts';
 import { InspectorServer as Server } from '../../../../../src/tools/inspector/server.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import { until } from '../../../../until.ts';
-import { all } from '../../../actor-system/operating/systems.ts';
 import { HOSTILE, jsonLines, openShop, type Shop } from '../../../cli/actors/shop.ts';
+import { all } from '../../../durable/operating/systems.ts';
 
 const TOKEN = 'a-token_of-sufficient-length-0123';
 

@@ -5,7 +5,7 @@ import { moduleBeside } from '../../../../files.ts';
 import { installFixture } from '../../../../fixture-packages.ts';
 import { PATIENT } from '../../../../timeouts.ts';
 import { jsonLines, runActors } from '../../../cli/actors/shop.ts';
-import { listening } from '../../../web/listening.ts';
+import { listening } from '../../../durable/web/listening.ts';
 import { button, openPage, shows, startBrowser } from '../browser.ts';
 
 installFixture('servers');

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { type ConsoleHandlerOptions, createConsoleHandler } from 'synod/inspector';
-import { latestFirst } from '../../../../../src/actor-system/operating/latest-actors.ts';
+import { latestFirst } from '../../../../../src/durable/operating/latest-actors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { PATIENT } from '../../../../timeouts.ts';
 import { until } from '../../../../until.ts';
-import { temporaryPaths } from '../../../actor-system/harness.ts';
-import { all } from '../../../actor-system/operating/systems.ts';
 import { shownLines } from '../../../cli/actors/description-text.ts';
+import { temporaryPaths } from '../../../durable/harness.ts';
+import { all } from '../../../durable/operating/systems.ts';
 
 const open = (options: object = {}) =>
   createActorSystem({

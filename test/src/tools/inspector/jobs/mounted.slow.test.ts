@@ -15,9 +15,9 @@ import { isLong } from '../../../../long.ts';
 import { usePostgres } from '../../../../postgres-server.ts';
 import { PATIENT } from '../../../../timeouts.ts';
 import { until } from '../../../../until.ts';
-import { temporaryPaths } from '../../../actor-system/harness.ts';
-import { Deployment, idsByShard, type Replica } from '../../../actor-system/postgres/deployment.ts';
 import { runActors } from '../../../cli/actors/shop.ts';
+import { temporaryPaths } from '../../../durable/harness.ts';
+import { Deployment, idsByShard, type Replica } from '../../../durable/postgres/deployment.ts';
 import { button, FLAWS, openPage, region, shows, startBrowser, VIEWPORTS } from '../browser.ts';
 import { MARKUP } from '../console-machines.ts';
 

@@ -5,7 +5,7 @@ import { createActorSystem } from 'synod';
 import { openInspector } from 'synod/inspector';
 import type { Locator } from '../../../../../fixtures/browser/index.ts';
 import { moduleBeside } from '../../../../files.ts';
-import { temporaryPaths } from '../../../actor-system/harness.ts';
+import { temporaryPaths } from '../../../durable/harness.ts';
 import { button, FLAWS, openPage, region, shows, startBrowser } from '../browser.ts';
 
 const ACTIVITIES = ['waiting', 'running', 'backing off', 'sleeping'];

@@ -5,8 +5,8 @@ import {
   type SimulatedHostOptions,
   type TraceRecord,
 } from '../../../../../actors/hosts/simulated/index.ts';
-import { actorSystemProgram } from '../../../../../machines/actor-system/backends/local.ts';
-import { LocalBackend } from '../../../../../src/actor-system/backends/local/local-backend.ts';
+import { LocalBackend } from '../../../../../src/durable/backends/local/local-backend.ts';
+import { actorSystemProgram } from '../../../../../src/durable/programs/local.ts';
 import { driverOf } from '../../../../drive.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { reminder, reminders, SUPERVISION } from './reminder.ts';

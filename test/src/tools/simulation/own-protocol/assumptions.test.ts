@@ -3,7 +3,7 @@ import { send } from 'synod/runtime';
 import { type DefinedProtocol, experiment, type ProtocolDefinition } from 'synod/simulation';
 import { assign } from 'xstate';
 import { rejectionOf } from '../../../../errors.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { does } from './classics.ts';
 import { changed, counts, define, every, explore, explored, ok, simulated } from './verdicts.ts';
 

@@ -2,7 +2,7 @@
 import { type Address, decode, encode, persist, send } from 'synod/runtime';
 import type { DefinedProtocol, ProtocolDefinition } from 'synod/simulation';
 import { assign, createMachine, raise } from 'xstate';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { protocolOf } from './given-program.ts';
 
 /** Runs one `peer` on each node. Its context has `me`, `others`, the `initial` fields, and those of the last `store`. */

@@ -11,7 +11,7 @@ import {
 import { traceSmallWorld } from '../../../../../src/tools/model-checker/explore.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { does, peers, ricartAgrawala, store } from './classics.ts';
 
 const go = (type = 'go') => ({ to: '0/peer', message: { type } });

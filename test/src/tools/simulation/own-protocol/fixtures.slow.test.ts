@@ -9,7 +9,7 @@ import { showExplanation } from '../../../../../src/cli/output/explore-report.ts
 import { ROOT } from '../../../../files.ts';
 import { isLong } from '../../../../long.ts';
 import { seeds } from '../../../../seeds.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { changed, expectLoop, explore, explored } from './verdicts.ts';
 
 /** The default search, for a small part of its minute. */

@@ -5,7 +5,7 @@ import { type ClusterState, replaySmallWorld } from 'synod/simulation';
 import { createMachine } from 'xstate';
 import { traceSmallWorld } from '../../../../../src/tools/model-checker/explore.ts';
 import { rejectionOf } from '../../../../errors.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { does, store } from './classics.ts';
 import { protocolOf } from './given-program.ts';
 import {

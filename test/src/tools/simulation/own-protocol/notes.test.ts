@@ -4,7 +4,7 @@ import { type DefinedProtocol, experiment } from 'synod/simulation';
 import { outcomeOf } from '../../../../../src/tools/simulation/record.ts';
 import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import { rejectionOf } from '../../../../errors.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { define, explore, ok } from './verdicts.ts';
 
 const respond = ({ event }: Any) => ok(event);

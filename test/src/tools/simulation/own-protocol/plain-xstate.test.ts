@@ -6,7 +6,7 @@ import { type ClusterState, experiment } from 'synod/simulation';
 import { assign, createActor, createMachine } from 'xstate';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { seeds } from '../../../../seeds.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { does } from './classics.ts';
 import { protocolOf } from './given-program.ts';
 import { every, expectLoop, explore, go, ok } from './verdicts.ts';

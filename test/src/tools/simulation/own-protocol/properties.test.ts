@@ -6,7 +6,7 @@ import { createMachine, raise } from 'xstate';
 import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { catchWarnings } from '../../../../printed-warnings.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { does, store } from './classics.ts';
 import { protocolOf } from './given-program.ts';
 import {

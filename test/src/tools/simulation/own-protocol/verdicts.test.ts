@@ -5,7 +5,7 @@ import { assign } from 'xstate';
 import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import { describeEvent } from '../../../../../src/traces/show-record.ts';
 import { rejectionOf } from '../../../../errors.ts';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { does } from './classics.ts';
 import { changed, counts, define, expectBoth, explore, explored, ok, simulated } from './verdicts.ts';
 

@@ -12,7 +12,7 @@ import {
   replaySmallWorld,
   Violation,
 } from 'synod/simulation';
-import type { Any } from '../../../actor-system/functions/harness.ts';
+import type { Any } from '../../../durable/functions/harness.ts';
 import { peers } from './classics.ts';
 
 export const go = (node = 0) => ({ to: `${node}/peer`, message: { type: 'go' } });

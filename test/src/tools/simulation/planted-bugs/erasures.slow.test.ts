@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Notices } from '../../../../../machines/actor-system/shard/responses/notices.ts';
+import type { Notices } from '../../../../../src/durable/shard/responses/notices.ts';
 import { experiment } from '../../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../../seeds.ts';

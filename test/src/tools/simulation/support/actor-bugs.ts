@@ -1,11 +1,11 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
-import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
-import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
-import { invocationPath, namesOf } from '../../../../../machines/actor-system/messages/addresses.ts';
-import { UPDATE } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import type { Sessions } from '../../../../../machines/actor-system/shard/delivery/sessions.ts';
-import { Subscriptions } from '../../../../../src/actor-system/client/subscriptions.ts';
-import { ActorReference } from '../../../../../src/actor-system/references/actor-reference.ts';
+import { Subscriptions } from '../../../../../src/durable/client/subscriptions.ts';
+import type { Executor } from '../../../../../src/durable/executor/executor.ts';
+import type { InstanceGate } from '../../../../../src/durable/executor/instance/instance-gate.ts';
+import { invocationPath, namesOf } from '../../../../../src/durable/messages/addresses.ts';
+import { UPDATE } from '../../../../../src/durable/messages/client-messages.ts';
+import { ActorReference } from '../../../../../src/durable/references/actor-reference.ts';
+import type { Sessions } from '../../../../../src/durable/shard/delivery/sessions.ts';
 import { moduleBeside } from '../../../../files.ts';
 
 /**
@@ -153,9 +153,7 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
 ];
 
 function importExecutorModule(name: string): ReturnType<typeof importModule> {
-  return importModule(
-    moduleBeside(`../../../../../machines/actor-system/executor/${name}`, import.meta.url).href,
-  );
+  return importModule(moduleBeside(`../../../../../src/durable/executor/${name}`, import.meta.url).href);
 }
 
 /**
@@ -163,7 +161,7 @@ function importExecutorModule(name: string): ReturnType<typeof importModule> {
  * copy.
  */
 async function sessionsPrototype(): Promise<Sessions> {
-  const url = moduleBeside('../../../../../machines/actor-system/shard/delivery/sessions', import.meta.url);
+  const url = moduleBeside('../../../../../src/durable/shard/delivery/sessions', import.meta.url);
   return ((await importModule(url.href)).Sessions as typeof Sessions).prototype;
 }
 

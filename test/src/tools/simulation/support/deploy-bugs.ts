@@ -1,7 +1,7 @@
-import type { DeployedVersions } from '../../../../../machines/actor-system/executor/definitions/deployed-versions.ts';
-import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
-import type { Plan } from '../../../../../machines/actor-system/executor/reconcile/plan.ts';
-import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
+import type { DeployedVersions } from '../../../../../src/durable/executor/definitions/deployed-versions.ts';
+import type { Executor } from '../../../../../src/durable/executor/executor.ts';
+import type { Plan } from '../../../../../src/durable/executor/reconcile/plan.ts';
+import type { Runner } from '../../../../../src/durable/shard/lifecycle/runner.ts';
 import {
   CHANGED_DELAY_MS,
   CONFIG,

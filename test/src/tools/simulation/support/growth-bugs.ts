@@ -1,14 +1,14 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
-import type { SnapshotLog } from '../../../../../machines/actor-system/data/snapshot-log.ts';
-import type { Sessions } from '../../../../../machines/actor-system/shard/delivery/sessions.ts';
-import type { Replies } from '../../../../../machines/actor-system/shard/responses/replies.ts';
-import type { MailboxEntries } from '../../../../../machines/actor-system/shard/state/mailbox-entries.ts';
+import type { SnapshotLog } from '../../../../../src/durable/data/snapshot-log.ts';
+import type { Sessions } from '../../../../../src/durable/shard/delivery/sessions.ts';
+import type { Replies } from '../../../../../src/durable/shard/responses/replies.ts';
+import type { MailboxEntries } from '../../../../../src/durable/shard/state/mailbox-entries.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 
 /** Loads a class the way a simulated host does, because a TypeScript loader may give this file a separate copy. */
 export async function prototypeOf<Instance>(path: string, name: string): Promise<Instance> {
-  const url = moduleBeside(`../../../../../machines/actor-system/${path}`, import.meta.url);
+  const url = moduleBeside(`../../../../../src/durable/${path}`, import.meta.url);
   return ((await importModule(url.href))[name] as { readonly prototype: Instance }).prototype;
 }
 

@@ -1,13 +1,13 @@
-import { TABLES } from '../../../../../machines/actor-system/data/records.ts';
-import type { Activation } from '../../../../../machines/actor-system/executor/activation/activation.ts';
-import { namesOf } from '../../../../../machines/actor-system/messages/addresses.ts';
-import type { Load } from '../../../../../machines/actor-system/messages/executor-messages.ts';
-import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
-import type { Lists } from '../../../../../machines/actor-system/shard/queries/lists.ts';
-import type { ActorIndex } from '../../../../../machines/actor-system/shard/state/actor-index.ts';
-import type { Histories } from '../../../../../machines/actor-system/shard/state/histories.ts';
-import type { ManagedActor } from '../../../../../machines/actor-system/shard/state/managed-actor.ts';
-import type { Expiring, Sweeper } from '../../../../../machines/actor-system/shard/storage/sweeper.ts';
+import { TABLES } from '../../../../../src/durable/data/records.ts';
+import type { Activation } from '../../../../../src/durable/executor/activation/activation.ts';
+import { namesOf } from '../../../../../src/durable/messages/addresses.ts';
+import type { Load } from '../../../../../src/durable/messages/executor-messages.ts';
+import type { Runner } from '../../../../../src/durable/shard/lifecycle/runner.ts';
+import type { Lists } from '../../../../../src/durable/shard/queries/lists.ts';
+import type { ActorIndex } from '../../../../../src/durable/shard/state/actor-index.ts';
+import type { Histories } from '../../../../../src/durable/shard/state/histories.ts';
+import type { ManagedActor } from '../../../../../src/durable/shard/state/managed-actor.ts';
+import type { Expiring, Sweeper } from '../../../../../src/durable/shard/storage/sweeper.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 import { prototypeOf } from './retry-bugs.ts';
 

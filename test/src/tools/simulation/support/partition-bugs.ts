@@ -1,9 +1,9 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
-import type { Balancer } from '../../../../../machines/actor-system/shard/executors/balancer.ts';
-import type { Executors } from '../../../../../machines/actor-system/shard/executors/executors.ts';
-import type { Transaction } from '../../../../../machines/actor-system/shard/storage/transaction.ts';
 import type { LeaseStream } from '../../../../../machines/replication/primary/leases/lease-stream.ts';
 import type { LeasedWorkers } from '../../../../../machines/replication/primary/leases/leased-workers.ts';
+import type { Balancer } from '../../../../../src/durable/shard/executors/balancer.ts';
+import type { Executors } from '../../../../../src/durable/shard/executors/executors.ts';
+import type { Transaction } from '../../../../../src/durable/shard/storage/transaction.ts';
 import type { FaultName } from '../../../../../src/tools/simulation/faults/index.ts';
 import { ASSIGNED, EXCLUSIVE } from '../../../../../src/tools/simulation/invariants/actors/partitions.ts';
 import { moduleBeside } from '../../../../files.ts';
@@ -27,10 +27,10 @@ export const PARTITION_BUGS: readonly PartitionBug[] = [
     invariants: ['Events are processed exactly once'],
     async plant() {
       const workers = await prototypeOf<LeasedWorkers>(
-        'replication/primary/leases/leased-workers',
+        'machines/replication/primary/leases/leased-workers',
         'LeasedWorkers',
       );
-      const executors = await prototypeOf<Executors>('actor-system/shard/executors/executors', 'Executors');
+      const executors = await prototypeOf<Executors>('src/durable/shard/executors/executors', 'Executors');
       const { receive } = workers;
       const ended = new Map<number, OpenLease>();
       let owner: LeasedWorkers | undefined;
@@ -62,7 +62,7 @@ export const PARTITION_BUGS: readonly PartitionBug[] = [
     invariants: [EXCLUSIVE],
     async plant() {
       const workers = await prototypeOf<LeasedWorkers>(
-        'replication/primary/leases/leased-workers',
+        'machines/replication/primary/leases/leased-workers',
         'LeasedWorkers',
       );
       const { tick } = workers;
@@ -79,9 +79,9 @@ export const PARTITION_BUGS: readonly PartitionBug[] = [
     fault: 'crash',
     invariants: [ASSIGNED],
     async plant() {
-      const balancer = await prototypeOf<Balancer>('actor-system/shard/executors/balancer', 'Balancer');
+      const balancer = await prototypeOf<Balancer>('src/durable/shard/executors/balancer', 'Balancer');
       const transaction = await prototypeOf<Transaction>(
-        'actor-system/shard/storage/transaction',
+        'src/durable/shard/storage/transaction',
         'Transaction',
       );
       const { advance } = balancer;
@@ -102,7 +102,7 @@ export const PARTITION_BUGS: readonly PartitionBug[] = [
 
 /** Loads a class the way a simulated host does, because a TypeScript loader may give this file a separate copy. */
 async function prototypeOf<Instance>(path: string, name: string): Promise<Instance> {
-  const module = await importModule(moduleBeside(`../../../../../machines/${path}`, import.meta.url).href);
+  const module = await importModule(moduleBeside(`../../../../../${path}`, import.meta.url).href);
   return (module[name] as { readonly prototype: Instance }).prototype;
 }
 

@@ -1,12 +1,9 @@
-import type { Reshard } from '../../../../../machines/actor-system/backup/reshard.ts';
-import type { Instance } from '../../../../../machines/actor-system/executor/instance/instance.ts';
-import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
-import type {
-  Entry,
-  MailboxEntries,
-} from '../../../../../machines/actor-system/shard/state/mailbox-entries.ts';
-import type { ManagedActor } from '../../../../../machines/actor-system/shard/state/managed-actor.ts';
-import { ActorReference } from '../../../../../src/actor-system/references/actor-reference.ts';
+import type { Reshard } from '../../../../../src/durable/backup/reshard.ts';
+import type { Instance } from '../../../../../src/durable/executor/instance/instance.ts';
+import { ActorReference } from '../../../../../src/durable/references/actor-reference.ts';
+import type { Runner } from '../../../../../src/durable/shard/lifecycle/runner.ts';
+import type { Entry, MailboxEntries } from '../../../../../src/durable/shard/state/mailbox-entries.ts';
+import type { ManagedActor } from '../../../../../src/durable/shard/state/managed-actor.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 import { bugIn, RUNNER } from './operator-bugs.ts';
 

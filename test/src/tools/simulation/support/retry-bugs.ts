@@ -1,13 +1,13 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
-import type { SavedMachine } from '../../../../../machines/actor-system/data/saved-machine.ts';
-import type { Instance } from '../../../../../machines/actor-system/executor/instance/instance.ts';
-import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
-import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance/instance-timers.ts';
-import { attemptOf } from '../../../../../machines/actor-system/index.ts';
-import type { FifoClient } from '../../../../../machines/actor-system/shard/limiter/fifo-client.ts';
-import type { FifoCoordinator } from '../../../../../machines/actor-system/shard/limiter/fifo-coordinator.ts';
-import type { Limiter } from '../../../../../machines/actor-system/shard/limiter/limiter.ts';
-import type { RateRecords } from '../../../../../machines/actor-system/shard/limiter/rate-records.ts';
+import type { SavedMachine } from '../../../../../src/durable/data/saved-machine.ts';
+import type { Instance } from '../../../../../src/durable/executor/instance/instance.ts';
+import type { InstanceGate } from '../../../../../src/durable/executor/instance/instance-gate.ts';
+import type { InstanceTimers } from '../../../../../src/durable/executor/instance/instance-timers.ts';
+import { attemptOf } from '../../../../../src/durable/logic/index.ts';
+import type { FifoClient } from '../../../../../src/durable/shard/limiter/fifo-client.ts';
+import type { FifoCoordinator } from '../../../../../src/durable/shard/limiter/fifo-coordinator.ts';
+import type { Limiter } from '../../../../../src/durable/shard/limiter/limiter.ts';
+import type { RateRecords } from '../../../../../src/durable/shard/limiter/rate-records.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 
@@ -130,6 +130,6 @@ function leakPermits(prototype: FifoClient): Disposable {
 
 /** Loads a class the way a simulated host does, because a TypeScript loader may give this file its own copy. */
 export async function prototypeOf<Class>(path: string, name: string): Promise<Class> {
-  const url = moduleBeside(`../../../../../machines/actor-system/${path}`, import.meta.url);
+  const url = moduleBeside(`../../../../../src/durable/${path}`, import.meta.url);
   return ((await importModule(url.href))[name] as { readonly prototype: Class }).prototype;
 }

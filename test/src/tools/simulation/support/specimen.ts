@@ -1,7 +1,7 @@
-import { replicatedActors } from '../../../../../machines/actor-system/backends/replicated.ts';
-import { userCodeOf } from '../../../../../machines/actor-system/executor/module/machines-module.ts';
 import type { LoadApplication } from '../../../../../machines/replication/application/load-applications.ts';
-import { SPECIMENS } from '../../../../machines/actor-system/specimens/index.ts';
+import { userCodeOf } from '../../../../../src/durable/executor/module/machines-module.ts';
+import { replicatedActors } from '../../../../../src/durable/programs/replicated.ts';
+import { SPECIMENS } from '../../../durable/nodes/specimens/index.ts';
 
 /** Loads the specimen named by `options` as a replicated actor application. */
 export const application: LoadApplication = async (options) => {

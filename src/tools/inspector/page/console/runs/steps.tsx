@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { labelOf } from '../../../../../../machines/actor-system/api/steps/definition.ts';
+import { labelOf } from '../../../../../durable/logic/steps/definition.ts';
 import type { JsonDescription, JsonHistoryEntry, JsonStep } from '../../../api/operator.ts';
 import { stepText } from '../../../api/step-text.ts';
 import { spanText } from '../../../drawing/timer-text.ts';

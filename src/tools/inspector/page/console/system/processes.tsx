@@ -1,4 +1,4 @@
-import type { ProcessDescription, Processes } from '../../../../../actor-system/system/processes.ts';
+import type { ProcessDescription, Processes } from '../../../../../durable/system/processes.ts';
 import { usePolled } from '../api.ts';
 import { ActorLink, Failure, Paged, Table } from '../parts.tsx';
 import { nameOf } from './process-names.ts';

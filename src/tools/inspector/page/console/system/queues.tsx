@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import type { JobPhase } from '../../../../../../machines/actor-system/messages/queues.ts';
-import type { QueuedJob } from '../../../../../actor-system/queues/types.ts';
+import type { JobPhase } from '../../../../../durable/messages/queues.ts';
+import type { QueuedJob } from '../../../../../durable/queues/types.ts';
 import { blockedText, INCOMPLETE_TEXT, limitsOfQueue, waitingText } from '../../../api/limits-text.ts';
 import type { JsonQueue, QueueAction } from '../../../api/operator.ts';
 import { features } from '../../features.ts';

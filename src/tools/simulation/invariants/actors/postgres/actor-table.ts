@@ -1,11 +1,7 @@
-import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
-import { uniqueName } from '../../../../../../machines/actor-system/messages/addresses.ts';
-import { actorStatusOf, SUMMARY } from '../../../../../../machines/actor-system/messages/summary.ts';
-import {
-  type AttributeValue,
-  termOf,
-  unindexedTermOf,
-} from '../../../../../../machines/actor-system/messages/terms.ts';
+import { readValue, TABLES } from '../../../../../durable/data/records.ts';
+import { uniqueName } from '../../../../../durable/messages/addresses.ts';
+import { actorStatusOf, SUMMARY } from '../../../../../durable/messages/summary.ts';
+import { type AttributeValue, termOf, unindexedTermOf } from '../../../../../durable/messages/terms.ts';
 import type { Tables } from '../../../protocols/actors/postgres/tables.ts';
 import { viewOf } from '../../../protocols/actors/worlds/stored-shard.ts';
 import type { ActorInvariant } from '../invariant.ts';

@@ -1,5 +1,5 @@
-import type { Renewal, View } from '../../../../../actor-system/backends/fleet/database.ts';
-import { LATE_COMMIT } from '../../../../../actor-system/backends/postgres/member/shared-commits.ts';
+import type { Renewal, View } from '../../../../../durable/backends/fleet/database.ts';
+import { LATE_COMMIT } from '../../../../../durable/backends/postgres/member/shared-commits.ts';
 import { DEADLINE, type OfferContext } from '../../../protocols/actors/postgres/offer-machine.ts';
 import type { Tables } from '../../../protocols/actors/postgres/tables.ts';
 import { callError, type DeadLetter } from '../../../protocols/actors/recorder/history.ts';

@@ -1,12 +1,6 @@
 import { scheduleTimer } from '../../../../../../actors/xstate/actors.ts';
 import { assign, setup } from '../../../../../../actors/xstate/library.ts';
-import {
-  actorOf,
-  fromOutput,
-  fromRequest,
-  reply,
-  startActor,
-} from '../../../../../../machines/actor-system/index.ts';
+import { actorOf, fromOutput, fromRequest, reply, startActor } from '../../../../../durable/logic/index.ts';
 
 export interface TellerRequest {
   readonly type: 'request';

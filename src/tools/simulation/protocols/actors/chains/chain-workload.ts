@@ -1,7 +1,7 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { ActorDescription } from '../../../../../actor-system/operating/types.ts';
-import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { ActorDescription } from '../../../../../durable/operating/types.ts';
+import type { ActorReference } from '../../../../../durable/references/actor-reference.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import {
   A_RETRY_REFLECTS_THE_PRESENT,
   CHAIN_INVARIANTS,

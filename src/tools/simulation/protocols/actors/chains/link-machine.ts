@@ -1,5 +1,6 @@
 import type { AnyActorRef } from 'xstate';
 import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
+import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 import {
   actorOf,
   fromOutput,
@@ -8,8 +9,7 @@ import {
   reply,
   startActor,
   watch,
-} from '../../../../../../machines/actor-system/index.ts';
-import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+} from '../../../../../durable/logic/index.ts';
 
 export type Wait = 'output' | 'request' | 'watch';
 

@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import {
   DEPLOY_INVARIANTS,
   type DeployEvidence,

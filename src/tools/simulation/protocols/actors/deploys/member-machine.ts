@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import { assign, createMachine } from '../../../../../../actors/xstate/library.ts';
-import { actorOf } from '../../../../../../machines/actor-system/index.ts';
+import { actorOf } from '../../../../../durable/logic/index.ts';
 import { clockOf } from '../simulated-machines.ts';
 
 /** The state in which a member stays. Version 2 cannot read `legacy` members. */

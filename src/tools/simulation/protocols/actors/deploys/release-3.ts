@@ -1,6 +1,6 @@
 // Adds the missing migration, and shortens a delay.
 import type { AnyStateMachine } from 'xstate';
-import type { Migrate } from '../../../../../../machines/actor-system/executor/module/machines-module.ts';
+import type { Migrate } from '../../../../../durable/executor/module/machines-module.ts';
 import { createMember, migrateMember } from './member-machine.ts';
 
 export * from '../simulated-machines.ts';

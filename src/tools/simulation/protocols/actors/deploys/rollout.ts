@@ -1,7 +1,7 @@
 import { extname } from 'node:path';
 import type { Random } from '../../../../../../actors/core/world.ts';
-import { packConfig } from '../../../../../../machines/actor-system/executor/module/config.ts';
-import type { ProcessLimits } from '../../../../../../machines/actor-system/settings.ts';
+import { packConfig } from '../../../../../durable/executor/module/config.ts';
+import type { ProcessLimits } from '../../../../../durable/settings.ts';
 import { pick } from '../../../pick.ts';
 import type { System } from '../../../system.ts';
 import { CONFIG, provide } from './member-machine.ts';

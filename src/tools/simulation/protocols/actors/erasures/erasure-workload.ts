@@ -1,6 +1,6 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import { TABLES } from '../../../../../../machines/actor-system/data/records.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { TABLES } from '../../../../../durable/data/records.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
 import { HANDLINGS, type till } from '../keys/key-machines.ts';

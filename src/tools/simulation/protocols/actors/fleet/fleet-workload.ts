@@ -1,6 +1,6 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { placeAmong } from '../../../../../durable/messages/placement.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   FLEET_INVARIANTS,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { DataCodec } from '../../../../../../machines/actor-system/data/codec/data-codec.ts';
-import { PATCHED_BYTES_MIN } from '../../../../../../machines/actor-system/data/patches/patch.ts';
+import { DataCodec } from '../../../../../durable/data/codec/data-codec.ts';
+import { PATCHED_BYTES_MIN } from '../../../../../durable/data/patches/patch.ts';
 import { Violation } from '../../../violation.ts';
 import { type DocumentContext, newDocument, revise } from './growth-machines.ts';
 import { codecs } from './random-edits.ts';

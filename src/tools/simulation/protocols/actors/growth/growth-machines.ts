@@ -1,9 +1,9 @@
 // The machines module of runs with `growth`.
 import { scheduleTimer } from '../../../../../../actors/xstate/actors.ts';
 import { assign, setup } from '../../../../../../actors/xstate/library.ts';
-import type { Codecs } from '../../../../../../machines/actor-system/data/codec/codecs.ts';
-import { actorOf, reply, replyWithError, startActor } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import type { Codecs } from '../../../../../durable/data/codec/codecs.ts';
+import { actorOf, reply, replyWithError, startActor } from '../../../../../durable/logic/index.ts';
 import type { TellerRequest, teller } from '../addressing/addressing-machines.ts';
 import { codecs as usualCodecs } from '../simulated-machines.ts';
 import { edit, codecs as editCodecs, type Fields, initialContext } from './random-edits.ts';

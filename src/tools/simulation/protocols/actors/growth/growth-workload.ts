@@ -1,8 +1,8 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { isSynodError } from '../../../../../../actors/support/errors.ts';
-import { readReplies } from '../../../../../../machines/actor-system/shard/responses/stored-replies.ts';
-import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { ActorReference } from '../../../../../durable/references/actor-reference.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
+import { readReplies } from '../../../../../durable/shard/responses/stored-replies.ts';
 import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
 import type { teller } from '../addressing/addressing-machines.ts';

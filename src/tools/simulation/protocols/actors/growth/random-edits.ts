@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { type Random, seededRandom } from '../../../../../../actors/core/world.ts';
-import type { Codecs } from '../../../../../../machines/actor-system/data/codec/codecs.ts';
+import type { Codecs } from '../../../../../durable/data/codec/codecs.ts';
 import { pick } from '../../../pick.ts';
 
 /** A class that has a codec, and whose instances are changed in place. */

@@ -1,7 +1,7 @@
 // The machines module of runs with `keys` or `erasures`.
 import { assign, raise, setup } from '../../../../../../actors/xstate/library.ts';
-import { reply, replyWithError } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { reply, replyWithError } from '../../../../../durable/logic/index.ts';
 
 export * from '../simulated-machines.ts';
 

@@ -1,6 +1,6 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import { TABLES } from '../../../../../../machines/actor-system/data/records.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { TABLES } from '../../../../../durable/data/records.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { KEY_INVARIANTS, type KeyUse } from '../../../invariants/actors/call-keys.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { pick } from '../../../pick.ts';

@@ -1,4 +1,4 @@
-import { stateTextOf } from '../../../../../../machines/actor-system/messages/summary.ts';
+import { stateTextOf } from '../../../../../durable/messages/summary.ts';
 import { type ActorInvariant, assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   countsMatchTheActors,

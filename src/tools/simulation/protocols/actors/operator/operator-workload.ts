@@ -1,5 +1,5 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { ActorFilter } from '../../../../../actor-system/operating/types.ts';
+import type { ActorFilter } from '../../../../../durable/operating/types.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   A_LISTING_YIELDS_EACH_ACTOR_ONCE,

@@ -1,13 +1,13 @@
 import type { AnyActorRef } from 'xstate';
 import { assign, fromCallback, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
+import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 import {
   actorOf,
   attemptOf,
   fromRequest,
   idempotencyKey,
   withRetry,
-} from '../../../../../../machines/actor-system/index.ts';
-import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+} from '../../../../../durable/logic/index.ts';
 
 /** The prefix of every event type. The rest is the id of the task, so a history without payloads names the task. */
 export const WORK = 'work.';

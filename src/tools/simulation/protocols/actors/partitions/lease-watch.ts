@@ -2,15 +2,15 @@ import { loadWorker } from '../../../../../../actors/core/load-worker.ts';
 import type { LeasedWorker, WorkerPool } from '../../../../../../actors/core/worker.ts';
 import type { SimulatedHostOptions } from '../../../../../../actors/hosts/simulated/index.ts';
 import type { Journal, JournalWrite } from '../../../../../../actors/storage/journal.ts';
-import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
-import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
-import type { ActorKey } from '../../../../../../machines/actor-system/messages/addresses.ts';
-import { unpackTasks } from '../../../../../../machines/actor-system/messages/executor-frames.ts';
-import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
-import type { Owner } from '../../../../../../machines/actor-system/shard/executors/balancer.ts';
-import { OWNERS } from '../../../../../../machines/actor-system/shard/executors/balancer.ts';
 import type { ProgramRunOptions } from '../../../../../../machines/replication/primary/program-run.ts';
 import { programRoleOf } from '../../../../../../machines/replication/primary/replicated-program.ts';
+import { readValue, TABLES } from '../../../../../durable/data/records.ts';
+import type { ActorKey } from '../../../../../durable/messages/addresses.ts';
+import { unpackTasks } from '../../../../../durable/messages/executor-frames.ts';
+import { placeAmong } from '../../../../../durable/messages/placement.ts';
+import { ACTORS } from '../../../../../durable/programs/replicated.ts';
+import type { Owner } from '../../../../../durable/shard/executors/balancer.ts';
+import { OWNERS } from '../../../../../durable/shard/executors/balancer.ts';
 import {
   checkAssigned,
   checkOverlap,

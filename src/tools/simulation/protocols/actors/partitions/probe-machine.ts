@@ -1,6 +1,6 @@
 import { assign, fromCallback, sendTo, setup } from '../../../../../../actors/xstate/library.ts';
-import { actorOf } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { actorOf } from '../../../../../durable/logic/index.ts';
 
 export const PROBE = 'probe';
 /** The probe to which the others report their visits. */

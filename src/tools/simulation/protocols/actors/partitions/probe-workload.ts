@@ -1,5 +1,5 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { eventsAreProcessedExactlyOnce } from '../../../invariants/actors/events-are-processed-exactly-once.ts';
 import { BALANCED, imbalanceOf } from '../../../invariants/actors/partitions.ts';
 import { pick } from '../../../pick.ts';

@@ -1,7 +1,7 @@
 // The machines module of runs with `pauses`.
 import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
-import { attemptOf, withRetry } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { attemptOf, withRetry } from '../../../../../durable/logic/index.ts';
 import { environmentsOf } from '../simulated-machines.ts';
 import type { Chore, ClerkContext, ClerkInput, Job } from './clerk-types.ts';
 

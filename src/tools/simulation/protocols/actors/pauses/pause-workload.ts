@@ -1,6 +1,6 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { ActorOperations } from '../../../../../actor-system/operating/types.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { ActorOperations } from '../../../../../durable/operating/types.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   countPauses,

@@ -1,7 +1,7 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { ActorKey } from '../../../../../../machines/actor-system/messages/addresses.ts';
-import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { ActorKey } from '../../../../../durable/messages/addresses.ts';
+import { placeAmong } from '../../../../../durable/messages/placement.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   type AppTransaction,

@@ -9,9 +9,9 @@ import type {
   ShardCommit,
   ShardLoad,
   View,
-} from '../../../../../actor-system/backends/fleet/database.ts';
-import { PostgresError } from '../../../../../actor-system/backends/postgres/errors.ts';
-import { explain } from '../../../../../actor-system/backends/postgres/sql/explain.ts';
+} from '../../../../../durable/backends/fleet/database.ts';
+import { PostgresError } from '../../../../../durable/backends/postgres/errors.ts';
+import { explain } from '../../../../../durable/backends/postgres/sql/explain.ts';
 import type { Finish, Listener, SimulatedServer } from './simulated-server.ts';
 
 /** The time until a member notices a failed request. A few failures are silent, and take a timeout. */

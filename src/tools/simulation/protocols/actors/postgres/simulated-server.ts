@@ -8,7 +8,7 @@ import {
   type ShardRow,
   sequenceAfter,
   type View,
-} from '../../../../../actor-system/backends/fleet/database.ts';
+} from '../../../../../durable/backends/fleet/database.ts';
 import { pick } from '../../../pick.ts';
 import { Tables } from './tables.ts';
 

@@ -1,9 +1,9 @@
 import { pack } from '../../../../../../actors/encoding/codec.ts';
-import { type ActorKey, keyOf } from '../../../../../../machines/actor-system/messages/addresses.ts';
-import { OPERATION } from '../../../../../../machines/actor-system/messages/operations.ts';
-import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
-import type { InboxRow } from '../../../../../actor-system/backends/fleet/database.ts';
-import type { SqlTransaction, WriteInTransaction } from '../../../../../actor-system/client/types.ts';
+import type { InboxRow } from '../../../../../durable/backends/fleet/database.ts';
+import type { SqlTransaction, WriteInTransaction } from '../../../../../durable/client/types.ts';
+import { type ActorKey, keyOf } from '../../../../../durable/messages/addresses.ts';
+import { OPERATION } from '../../../../../durable/messages/operations.ts';
+import { placeAmong } from '../../../../../durable/messages/placement.ts';
 import type { SimulatedServer } from './simulated-server.ts';
 
 /** An open transaction of the application. Its rows get their ids when they are written, not when it commits. */

@@ -1,10 +1,5 @@
 import { SortedRecord, SortedRecords } from '../../../../../../actors/storage/sorted-records.ts';
 import {
-  type ActorRow,
-  addRow,
-  type TableChanges,
-} from '../../../../../../machines/actor-system/data/actor-row.ts';
-import {
   type Fence,
   type InboxPage,
   type InboxRequest,
@@ -18,8 +13,9 @@ import {
   type ShardRow,
   sequenceAfter,
   type View,
-} from '../../../../../actor-system/backends/fleet/database.ts';
-import { placeMsOf } from '../../../../../actor-system/backends/fleet/exchange/inbox.ts';
+} from '../../../../../durable/backends/fleet/database.ts';
+import { placeMsOf } from '../../../../../durable/backends/fleet/exchange/inbox.ts';
+import { type ActorRow, addRow, type TableChanges } from '../../../../../durable/data/actor-row.ts';
 
 interface Lease {
   readonly release: string | null;

@@ -2,13 +2,8 @@
 
 import type { AnyEventObject, AnyStateMachine, EventObject } from 'xstate';
 import { setup } from '../../../../../../actors/xstate/library.ts';
-import { fromJob } from '../../../../../../machines/actor-system/api/steps/from-job.ts';
-import {
-  fromSteps,
-  type Steps,
-  type StepsLogic,
-  startActor,
-} from '../../../../../../machines/actor-system/index.ts';
+import { fromSteps, type Steps, type StepsLogic, startActor } from '../../../../../durable/logic/index.ts';
+import { fromJob } from '../../../../../durable/logic/steps/from-job.ts';
 import { environmentsOf } from '../simulated-machines.ts';
 import { type JobInput, LIMITS } from './jobs.ts';
 

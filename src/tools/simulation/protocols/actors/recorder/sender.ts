@@ -1,6 +1,6 @@
 import type { SnapshotFrom } from 'xstate';
-import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { ActorReference } from '../../../../../durable/references/actor-reference.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { type Call, type CallKind, callError, type History, observed, type Update } from './history.ts';
 import type { Recorder, RecorderEvent, RecorderModule } from './recorder-machine.ts';
 

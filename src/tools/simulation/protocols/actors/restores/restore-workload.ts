@@ -1,5 +1,5 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { type PromiseRun, RESTORE_INVARIANTS } from '../../../invariants/actors/restores.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';

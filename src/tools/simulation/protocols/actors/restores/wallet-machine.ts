@@ -1,6 +1,6 @@
 import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
-import { idempotencyKey } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { idempotencyKey } from '../../../../../durable/logic/index.ts';
 
 export interface Purchase {
   /** Unique across all timelines. */

@@ -1,7 +1,7 @@
 import type { EventObject } from 'xstate';
 import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
-import { attemptOf, idempotencyKey, withRetry } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { attemptOf, idempotencyKey, withRetry } from '../../../../../durable/logic/index.ts';
 
 /** `concurrencyMax` is below the largest number of shards and executors. */
 export const POLICY = {

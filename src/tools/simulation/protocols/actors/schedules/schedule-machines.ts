@@ -1,8 +1,8 @@
 // The machines module of runs with `schedules`.
 import type { EventObject } from 'xstate';
 import { assign, setup } from '../../../../../../actors/xstate/library.ts';
-import { cron } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { cron } from '../../../../../durable/logic/index.ts';
 import { environmentsOf } from '../simulated-machines.ts';
 
 export * from '../simulated-machines.ts';

@@ -1,5 +1,5 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { Actors } from '../../../../../durable/references/actors.ts';
 import { schedulesFireOnce } from '../../../invariants/actors/delays-end-when-due.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';

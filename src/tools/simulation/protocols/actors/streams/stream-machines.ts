@@ -2,8 +2,8 @@
 import type { EventObject } from 'xstate';
 import { pause } from '../../../../../../actors/core/world.ts';
 import { assign, emit, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
-import { attemptOf, withRetry } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { attemptOf, withRetry } from '../../../../../durable/logic/index.ts';
 import { environmentsOf } from '../simulated-machines.ts';
 
 export * from '../simulated-machines.ts';

@@ -1,17 +1,17 @@
 import type { Program, ProgramContext } from '../../../../../../actors/core/program.ts';
 import { pause, type Random } from '../../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
-import { SYSTEM_NAME } from '../../../../../../machines/actor-system/messages/client-messages.ts';
-import type { ShardRow, View } from '../../../../../actor-system/backends/fleet/database.ts';
-import { Newcomers } from '../../../../../actor-system/backends/fleet/leases/newcomers.ts';
-import { releaseIdOf } from '../../../../../actor-system/backends/fleet/leases/plan.ts';
-import { MEMBER } from '../../../../../actor-system/backends/fleet/link-messages.ts';
-import { memberProgram } from '../../../../../actor-system/backends/postgres/member/member-program.ts';
-import { MemberLink } from '../../../../../actor-system/backends/postgres/member-link.ts';
-import { PostgresBackend } from '../../../../../actor-system/backends/postgres/postgres-backend.ts';
-import { Actors } from '../../../../../actor-system/references/actors.ts';
-import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
 import { CallScope } from '../../../../../cluster/call-scope.ts';
+import type { ShardRow, View } from '../../../../../durable/backends/fleet/database.ts';
+import { Newcomers } from '../../../../../durable/backends/fleet/leases/newcomers.ts';
+import { releaseIdOf } from '../../../../../durable/backends/fleet/leases/plan.ts';
+import { MEMBER } from '../../../../../durable/backends/fleet/link-messages.ts';
+import { memberProgram } from '../../../../../durable/backends/postgres/member/member-program.ts';
+import { MemberLink } from '../../../../../durable/backends/postgres/member-link.ts';
+import { PostgresBackend } from '../../../../../durable/backends/postgres/postgres-backend.ts';
+import { SYSTEM_NAME } from '../../../../../durable/messages/client-messages.ts';
+import { Actors } from '../../../../../durable/references/actors.ts';
+import { ActorSystem } from '../../../../../durable/system/actor-system.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   tableAgreesWithActors,

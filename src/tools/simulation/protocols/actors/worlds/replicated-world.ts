@@ -1,18 +1,18 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
-import { ACTORS, replicatedSystem } from '../../../../../../machines/actor-system/backends/replicated.ts';
-import type { ExecutorStatus } from '../../../../../../machines/actor-system/messages/client-messages.ts';
-import { connectActors } from '../../../../../actor-system/backends/replicated/connect-actors.ts';
-import {
-  ReplicatedActorSystem,
-  ReplicatedBackend,
-} from '../../../../../actor-system/backends/replicated/replicated-backend.ts';
 import { Client } from '../../../../../client/client.ts';
 import { NodeSilentError, readSnapshot } from '../../../../../cluster/backup/read-snapshot.ts';
 import { restoredWrites } from '../../../../../cluster/backup/restore-backup.ts';
 import { Cluster } from '../../../../../cluster/cluster.ts';
 import { settingsBetweenHosts } from '../../../../../cluster/network/multi-host-settings.ts';
 import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../../../../../cluster/protocols.ts';
+import { connectActors } from '../../../../../durable/backends/replicated/connect-actors.ts';
+import {
+  ReplicatedActorSystem,
+  ReplicatedBackend,
+} from '../../../../../durable/backends/replicated/replicated-backend.ts';
+import type { ExecutorStatus } from '../../../../../durable/messages/client-messages.ts';
+import { ACTORS, replicatedSystem } from '../../../../../durable/programs/replicated.ts';
 import { TimeoutError } from '../../../../../errors.ts';
 import type { SystemOptions } from '../../../system.ts';
 import { LONG_TIMEOUT_MS, until } from '../../experiment-defaults.ts';

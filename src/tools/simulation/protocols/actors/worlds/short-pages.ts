@@ -1,10 +1,10 @@
 import type { Envelope } from '../../../../../../actors/core/address.ts';
 import { packFrame, unpackFrame } from '../../../../../../actors/encoding/codec.ts';
 import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
-import type { Inquire } from '../../../../../../machines/actor-system/messages/inquiries.ts';
-import { INQUIRY } from '../../../../../../machines/actor-system/messages/inquiries.ts';
 import type { ToProgram } from '../../../../../../machines/replication/primary/messages.ts';
-import type { ToShardFrame } from '../../../../../actor-system/backends/fleet/link-messages.ts';
+import type { ToShardFrame } from '../../../../../durable/backends/fleet/link-messages.ts';
+import type { Inquire } from '../../../../../durable/messages/inquiries.ts';
+import { INQUIRY } from '../../../../../durable/messages/inquiries.ts';
 
 const PAGE_ACTORS_MAX = 2;
 

@@ -2,25 +2,25 @@ import { encodeKey } from '../../../../../../actors/encoding/key-bytes.ts';
 import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
 import type { JournalKey, JournalView } from '../../../../../../actors/storage/journal.ts';
 import type { SortedRecords } from '../../../../../../actors/storage/sorted-records.ts';
-import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
-import type { ActorRecord } from '../../../../../../machines/actor-system/data/actor-record.ts';
-import { DataCodec } from '../../../../../../machines/actor-system/data/codec/data-codec.ts';
-import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
-import type { SavedMachine } from '../../../../../../machines/actor-system/data/saved-machine.ts';
-import { readEntry } from '../../../../../../machines/actor-system/data/stored-entry.ts';
-import { fromStored } from '../../../../../../machines/actor-system/data/stored-snapshot.ts';
-import { type ActorKey, keyOf } from '../../../../../../machines/actor-system/messages/addresses.ts';
-import { chunksOf, STEPS, type Step } from '../../../../../../machines/actor-system/messages/history.ts';
+import { ApplicationStore } from '../../../../../../machines/replication/application/application-store.ts';
+import { ReplicatedRecords } from '../../../../../../machines/replication/primary/journal-operations.ts';
+import { decodeHeader, HEADER_KEY } from '../../../../../../machines/replication/state-records.ts';
+import type { ActorRecord } from '../../../../../durable/data/actor-record.ts';
+import { DataCodec } from '../../../../../durable/data/codec/data-codec.ts';
+import { readValue, TABLES } from '../../../../../durable/data/records.ts';
+import type { SavedMachine } from '../../../../../durable/data/saved-machine.ts';
+import { readEntry } from '../../../../../durable/data/stored-entry.ts';
+import { fromStored } from '../../../../../durable/data/stored-snapshot.ts';
+import { type ActorKey, keyOf } from '../../../../../durable/messages/addresses.ts';
+import { chunksOf, STEPS, type Step } from '../../../../../durable/messages/history.ts';
 import {
   type IndexStatus,
   type StateText,
   type Summary,
   stateTextOf,
-} from '../../../../../../machines/actor-system/messages/summary.ts';
-import { ActorRecords } from '../../../../../../machines/actor-system/shard/storage/actor-records.ts';
-import { ApplicationStore } from '../../../../../../machines/replication/application/application-store.ts';
-import { ReplicatedRecords } from '../../../../../../machines/replication/primary/journal-operations.ts';
-import { decodeHeader, HEADER_KEY } from '../../../../../../machines/replication/state-records.ts';
+} from '../../../../../durable/messages/summary.ts';
+import { ACTORS } from '../../../../../durable/programs/replicated.ts';
+import { ActorRecords } from '../../../../../durable/shard/storage/actor-records.ts';
 
 /** An actor on disk. `status`, `state` and `context` come from its record, not from the index. */
 export interface StoredActor {

@@ -1,0 +1,131 @@
+import { SynodError } from '../../../actors/support/errors.ts';
+import { formatPath } from '../data/codec/data-loss.ts';
+import { describeThrown } from '../logic/thrown.ts';
+
+export {
+  ActorEndedError,
+  ActorFailedError,
+  CancelledError,
+  CannotRetryError,
+  NoSuchActorError,
+} from '../logic/actor-errors.ts';
+
+/**
+ * The event was rejected because the actor already has `mailboxMax` unprocessed events. It is safe to send it
+ * again.
+ */
+export class MailboxFullError extends SynodError {
+  constructor(actor: string) {
+    super(
+      'SYNOD_MAILBOX_FULL',
+      `${actor} already has mailboxMax unprocessed events: send fewer at a time, or raise mailboxMax`,
+    );
+  }
+}
+
+/** The events that follow a reader's offset are not kept, so its stream cannot continue without a gap. */
+export class EventsGoneError extends SynodError {
+  constructor(actor: string, after: number) {
+    super(
+      'SYNOD_EVENTS_GONE',
+      `${actor} does not have the events after offset ${after}: newer events have displaced them, or the offset is from ` +
+        'before a deletion or a restore. Read the snapshot and call events() without `after`, or raise emitted.eventsMax',
+    );
+  }
+}
+
+/** The call was rejected because its idempotency key belongs to a different call. It had no effect. */
+export class IdempotencyConflictError extends SynodError {
+  /** @param isSameEvent Whether the calls differ only in that the first was not a request. */
+  constructor(actor: string, isSameEvent: boolean) {
+    super(
+      'SYNOD_IDEMPOTENCY_CONFLICT',
+      isSameEvent
+        ? `${actor} has accepted the event with this idempotency key from \`send\`, so there is no reply: use \`request\` for every call with the key`
+        : `${actor} has accepted a different event with this idempotency key: repeat that event unchanged. Use a new key only if both events should take effect`,
+    );
+  }
+}
+
+/** A part of an input or an event that does not match its schema. */
+export interface DataIssue {
+  /** The keys that lead to the part. Empty for the whole value. */
+  readonly path: readonly (string | number)[];
+  /** The message of the schema library, which may quote the value. */
+  readonly message: string;
+}
+
+/** The call was rejected because its input or event does not match the machine's `schemas`. This call had no effect. */
+export class InvalidDataError extends SynodError {
+  readonly #issues: readonly DataIssue[];
+
+  /** @param listed The types in `events`, if the type of the event is not among them. */
+  constructor(
+    actor: string,
+    what: 'event' | 'input',
+    issues: readonly DataIssue[],
+    listed?: readonly string[],
+  ) {
+    const paths = new Set(issues.map(({ path }) => formatPath([what, ...path])));
+    const problem = listed
+      ? `the event's type is not listed in the schemas, which list ${listed.join(', ') || 'none'}`
+      : `the schemas reject ${[...paths].join(', ')}`;
+    // The caller checks the value before the actor's shard could recognize a repetition.
+    const earlier =
+      what === 'input'
+        ? 'An earlier call may have started the actor'
+        : 'If the call has an idempotency key, keep it: an earlier call with that key may have taken effect';
+    super(
+      'SYNOD_INVALID_DATA',
+      `This call was not sent to ${actor}, because ${problem}. Correct the ${what}, or the schemas. ${earlier}`,
+    );
+    this.#issues = issues;
+  }
+
+  /** The first 20 issues. This is a getter, so that logging the error prints no rejected value. */
+  get issues(): readonly DataIssue[] {
+    return this.#issues;
+  }
+}
+
+/** A method of a snapshot needs a state that the caller's version of the machine does not have. */
+export class StateUnknownError extends SynodError {
+  constructor(method: string, value: unknown) {
+    super(
+      'SYNOD_STATE_UNKNOWN',
+      `${method}() needs the state ${JSON.stringify(value)}, which the caller's version of the machine does not have. ` +
+        'Use matches, or deploy the code that runs the actor to this process (docs/actors/versioning.md)',
+    );
+  }
+}
+
+/** A warning that an event from outside the system was rejected, and that no caller or callback has learned of it. */
+export class EventDroppedError extends SynodError {
+  constructor(actor: string, cause: unknown) {
+    super(
+      'SYNOD_EVENT_DROPPED',
+      `an event that XState has sent to ${actor} was dropped: ${describeThrown(cause)}. To learn of every such event, pass \`onDeadLetter\`, or await the reference's \`send\``,
+      { cause },
+    );
+  }
+}
+
+/** A warning of a lost event, of which neither its sender nor a callback learns. */
+export class DeadLetterError extends SynodError {
+  constructor(actor: string, reason: string) {
+    super(
+      'SYNOD_DEAD_LETTER',
+      `an event for ${actor} was not processed (${reason}), and its sender got no error. Read it with \`system.deadLetters()\`, and pass \`onDeadLetter\` in this process to learn of further ones (docs/actors/failures.md#dead-letters)`,
+    );
+  }
+}
+
+/** A warning that an erasure may have missed its actor. The name of a removed machine is valid, so it cannot be rejected. */
+export class SimilarMachineError extends SynodError {
+  constructor(machine: string, similar: string) {
+    super(
+      'SYNOD_SIMILAR_MACHINE',
+      `system.erase was called for '${machine}', which the machines module does not export. If you meant '${similar}', that actor's data is still stored: repeat the call with that name`,
+    );
+  }
+}

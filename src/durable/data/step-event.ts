@@ -1,0 +1,70 @@
+import type { EventObject } from 'xstate';
+import { storedWaitOf } from '../logic/responses.ts';
+import { DUE, type DueEvent, FAILURE, labelOf } from '../logic/steps/definition.ts';
+import type { StepsContext, StoredStep } from '../logic/steps/types.ts';
+import { isInvocationPath } from '../messages/addresses.ts';
+import { isOutcome } from '../messages/child-events.ts';
+import { isInput, type MachineOperation } from '../messages/operations.ts';
+import { DataCodec } from './codec/data-codec.ts';
+import { eventOfOperation } from './event-type.ts';
+import { runningChildrenOf, type SavedMachine } from './saved-machine.ts';
+import type { SnapshotLog } from './snapshot-log.ts';
+import { savedMachineOf } from './stored-snapshot.ts';
+
+const codec = new DataCodec();
+
+/**
+ * Returns an operation as users should see it. The events that drive the steps of a durable function are internal, so each
+ * is replaced by one that names its step, as in `{ type: 'step charge', step: 'charge' }`.
+ */
+export function withStepEvent(
+  operation: MachineOperation,
+  snapshot: SnapshotLog | undefined,
+): MachineOperation {
+  if (operation.kind === 'start' || !(isInput(operation) || isInvocationPath(operation.path)))
+    return operation;
+  const root = savedMachineOf(snapshot?.bytes);
+  if (root === undefined) return operation;
+  const event = eventOfOperation(operation);
+  for (const { path, saved } of functionsIn(root)) {
+    const step = stepOf(saved, path, operation.path, event);
+    if (step === undefined) continue;
+    const data = codec.pack({ type: `${step.kind} ${labelOf(step)}`, step: step.name });
+    return { kind: 'post', machine: operation.machine, id: operation.id, data, path };
+  }
+  return operation;
+}
+
+export function* functionsIn(root: SavedMachine): Iterable<{ path: string[]; saved: SavedMachine }> {
+  if (root.isFunction) yield { path: [], saved: root };
+  for (const { path, child } of runningChildrenOf(root))
+    if (child.snapshot.isFunction) yield { path, saved: child.snapshot };
+}
+
+/** Returns the step of the function at `path` that an event for `target` concerns. */
+function stepOf(
+  saved: SavedMachine,
+  path: readonly string[],
+  target: readonly string[],
+  event: EventObject | undefined,
+): StoredStep | undefined {
+  const { steps } = saved.context as StepsContext;
+  const withChild = (id: unknown): StoredStep | undefined =>
+    steps.find(({ child }) => child !== undefined && child === id);
+  for (const { key, child, path: childPath } of runningChildrenOf(saved, path))
+    if (
+      isSame(childPath, target) ||
+      (isInvocationPath(target) && storedWaitOf(child.snapshot)?.[0] === target[0])
+    )
+      return withChild(key);
+  if (event === undefined || !isSame(path, target)) return undefined;
+  if (isOutcome(event)) return withChild(event.actorId);
+  if (event.type !== DUE) return undefined;
+  // An older event lacks `after`, the step that a failure has followed.
+  const { child, after = -1 } = event as DueEvent;
+  return child === FAILURE ? steps.at(after) : withChild(child);
+}
+
+function isSame(path: readonly string[], other: readonly string[]): boolean {
+  return path.length === other.length && path.every((name, index) => name === other[index]);
+}

@@ -1,0 +1,167 @@
+// Converts between the events of machines and the operations that a shard stores.
+
+import type { EventObject } from 'xstate';
+import { BadOptionError, isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
+import { fitsJournal } from '../../data/records.ts';
+import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
+import { type Command, isCommand, PackedInput } from '../../logic/commands.ts';
+import { DataLossError } from '../../logic/errors.ts';
+import { type Outgoing, RemoteActor } from '../../logic/remote-actor.ts';
+import { checkNotStopEvent, isStopEvent, REPLY_TO, RESPONSE, type Response } from '../../logic/responses.ts';
+import { ATTEMPT_ENDED } from '../../logic/retry/attempt-host.ts';
+import { describeThrown } from '../../logic/thrown.ts';
+import type { ActorKey, ChildPath, Watcher } from '../../messages/addresses.ts';
+import { isInvocationPath, keyOf, ownerOf } from '../../messages/addresses.ts';
+import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
+import type { SentReport } from '../../messages/executor-messages.ts';
+import { type InputOperation, partiesOf } from '../../messages/operations/input.ts';
+import type { Operation } from '../../messages/operations.ts';
+import { isInput, type MachineOperation } from '../../messages/operations.ts';
+import type { Delivery, Input } from '../instance/family.ts';
+
+const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
+const REPLY: PackOptions = { pathOf: ([, ...path]) => ['reply', ...path] };
+
+/** No timer has this number. */
+const NO_TIMER = 0;
+/** Limits the type of an event that is reported without its data. */
+const TYPE_LENGTH_MAX = 1000;
+
+/**
+ * Returns the unpacked input or event of an operation.
+ * @throws Error if a codec is missing or throws.
+ */
+export function deliveryOf(
+  operation: MachineOperation,
+  host: Outgoing & { readonly data: UserData },
+): Delivery {
+  const { data } = host;
+  if (operation.kind === 'start') return { input: data.unpack(operation.data) };
+  const { path } = operation;
+  if (operation.kind === 'timer') return { path, timer: operation.timer };
+  // An in-memory actor's input that could not be packed is skipped.
+  if (operation.data === undefined && isInput(operation)) return { path, timer: NO_TIMER };
+  const parties = isInput(operation) ? partiesOf(operation) : undefined;
+  let event = data.eventOf(operation);
+  // An older mailbox may hold this event from a caller or another actor.
+  if (isStopEvent(event) && !isInput(operation)) return { path, timer: NO_TIMER };
+  if (operation.kind === 'ask' && operation.requester !== undefined) {
+    const replyTo = new RemoteActor(...keyOf(operation), operation.requester.path, host);
+    // A codec may have frozen the event.
+    event = Object.assign(Object.isExtensible(event) ? event : { ...event }, { [REPLY_TO]: replyTo });
+  }
+  return { path, event, child: parties?.sender, receiver: parties?.receiver };
+}
+
+/**
+ * Returns the operation with which an input passes through the mailbox of its own actor.
+ * @throws Error if the event cannot be stored.
+ */
+export function operationOfInput(
+  key: ActorKey,
+  input: Input,
+  { data, isDurable }: { readonly data: UserData; readonly isDurable: boolean },
+): InputOperation {
+  const [machine, id] = key;
+  if ('timer' in input)
+    return {
+      kind: 'timer',
+      machine,
+      id,
+      data: data.tryPack(input.delayed),
+      path: input.path,
+      timer: input.timer,
+    };
+  const { event, path, child: sender, receiver } = input;
+  // Do not check child snapshots for data loss: an observable's snapshot contains its subscription, which
+  // XState does not persist either.
+  const isChecked = isDurable && !isSnapshotOfChild(event);
+  const bytes = isChecked ? data.pack(key, event, EVENT) : data.tryPack(event);
+  const kind =
+    isOutcome(event) || isSnapshotOfChild(event) || event.type === ATTEMPT_ENDED ? 'outcome' : 'input';
+  return { kind, machine, id, data: bytes, path, parties: { sender, receiver } };
+}
+
+interface Sender {
+  readonly data: UserData;
+  warn(warning: SynodError): void;
+}
+
+/**
+ * Converts an event that a machine has sent to a report for the shard.
+ * @throws Error if the input of a start or the event of a request cannot be stored.
+ */
+export function reportOfSent(sender: Sender, to: ActorKey, event: EventObject, path: ChildPath): SentReport {
+  const { data } = sender;
+  const [machine, id] = to;
+  const report = (kind: SentReport['kind'], packed: Uint8Array): SentReport => ({
+    kind,
+    operation: { kind: 'post', machine, id, data: packed, path },
+  });
+  if (isCommand(event)) return { kind: 'sent', operation: operationOfCommand(data, to, event) };
+  try {
+    checkNotStopEvent(event);
+    return report('sent', data.pack(to, event, event.type === RESPONSE ? REPLY : EVENT));
+  } catch (cause) {
+    const problem = `cannot be sent (${describeThrown(cause)})`;
+    const error = isSynodError(cause) ? cause : new DataLossError(to.join('/'), 'an event', problem);
+    sender.warn(error);
+    if (!isInvocationPath(path))
+      return report('unsent', data.tryPack({ type: event.type.slice(0, TYPE_LENGTH_MAX) })!);
+    // The invocation would otherwise wait forever for this reply.
+    const rejection: Response = { type: RESPONSE, kind: 'replyWithError', value: error };
+    return report('sent', data.tryPack(rejection)!);
+  }
+}
+
+function operationOfCommand(data: UserData, to: ActorKey, command: Command): Operation {
+  const { by } = command;
+  const [machine, id] = to;
+  const watcher: Watcher = { machine: by.machine, id: by.id, path: by.path };
+  switch (command.type) {
+    case 'synod.start':
+      return {
+        kind: 'start',
+        machine,
+        id,
+        data:
+          command.input instanceof PackedInput ? command.input.bytes : data.pack(to, command.input, INPUT),
+        owner: command.isCall && ownerOf(watcher),
+        ...(command.isCall && { caller: keyOf(watcher) }),
+      };
+    case 'synod.probe':
+      return { kind: 'probe', machine, id, occurrence: [by.id, command.dueAt] };
+    case 'synod.cancelCallee':
+      return { kind: 'cancel', machine, id, caller: watcher, isAwaited: true };
+    case 'synod.request': {
+      checkNotStopEvent(command.event);
+      const request = data.pack(to, { ...command.event, [REPLY_TO]: by }, EVENT);
+      return { kind: 'post', machine, id, data: request, path: [], requester: watcher };
+    }
+    default:
+      return {
+        kind: command.type === 'synod.watch' ? 'watch' : 'unwatch',
+        machine,
+        id,
+        watcher: { ...watcher, isCall: command.isCall, ...(command.isProtected && { isProtected: true }) },
+      };
+  }
+}
+
+/**
+ * Checks that an actor can be started, because a machine does not wait for the shard to accept the start.
+ * @throws BadOptionError if the machine is unknown, or if the key is too long for any kind of journal.
+ */
+export function checkActorKey(key: ActorKey, machines: ReadonlyMap<string, unknown>): void {
+  const [machine, id] = key;
+  if (!machines.has(machine)) {
+    const names = [...machines.keys()].join("', '");
+    throw new BadOptionError('machine', machine, `the name of an exported machine: '${names}'`);
+  }
+  if (!fitsJournal(key, true))
+    throw new BadOptionError(
+      'id',
+      id,
+      'a shorter id, which fits into a journal key with the name of the machine',
+    );
+}

@@ -1,0 +1,222 @@
+import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
+import type { Alarm } from '../../../../actors/core/world.ts';
+import type { SynodError } from '../../../../actors/support/errors.ts';
+import { logicOf } from '../../../../actors/xstate/actors.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
+import type { UserData } from '../../data/user-data.ts';
+import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../logic/errors.ts';
+import type { Outgoing } from '../../logic/remote-actor.ts';
+import { REPLY_TO } from '../../logic/responses.ts';
+import type { FailedAttempt, LimitedAttempt } from '../../logic/retry/attempt-host.ts';
+import { UncheckedDeployError } from '../../logic/steps/errors.ts';
+import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
+import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { Load } from '../../messages/executor-messages.ts';
+import { checkSpawnedCopy } from '../definitions/check-copies.ts';
+import type { LogicLocator } from '../definitions/logic-locator.ts';
+import { AttemptStarts } from '../instance/attempt-starts.ts';
+import { CancelHold } from '../instance/cancel-hold.ts';
+import type { Instance } from '../instance/instance.ts';
+import type { InstanceFunctions } from '../instance/instance-functions.ts';
+import type { Interception } from '../instance/interception.ts';
+import type { DeclaredQueues } from '../module/declared-queues.ts';
+import { Namesakes } from '../module/namesakes.ts';
+import type { ActivationHost, MachineEntry } from './activation-host.ts';
+
+/** Describes the load or the entry of the mailbox that has caused the current macrostep. */
+interface MacrostepCause {
+  /** Whether it is the result of a child. Only such macrosteps are joined. */
+  readonly isResult: boolean;
+  /** See `DeliverTask.isRepeat`. Any load may be one. */
+  readonly isRepeat: boolean;
+  /** See `InstanceAttemptsOptions`. */
+  readonly acceptedMs: number | undefined;
+}
+
+/** What the instance of an activation may ask of its executor and its shard: settings, permissions and warnings. */
+export class InstanceServices {
+  readonly number: number;
+  readonly key: ActorKey;
+  readonly incarnation: string;
+  protected readonly host: ActivationHost;
+  protected readonly entry: MachineEntry | undefined;
+  /** Set if an operator's retry has loaded the actor. */
+  retry: Load['retry'];
+  readonly eventsMax: number;
+  /** See `DeliverTask.isAcknowledged`. */
+  isAcknowledged = false;
+  #isCancelQueued: boolean;
+  /** The promises that a start or a retry would run. They wait here for as long as {@link isCancelQueued}. */
+  cancelHold: CancelHold | undefined;
+  /** See `Load.haltsAfterStart`. */
+  protected haltsAfterStart: boolean;
+  protected cause: MacrostepCause;
+  /** See `InstanceAttemptsOptions`. */
+  timerMs: number | undefined;
+  readonly unstarted: ReadonlySet<string> | undefined;
+  readonly remote: Load['remote'];
+  /** Undefined until the actor has had an attempt. */
+  protected usedStarts: AttemptStarts | undefined;
+  readonly #refusal: Load['refusal'];
+  /** Whether the current macrostep tries new code on a function, and whether a function had no room for its event. */
+  protected isAdapting = false;
+  protected isFull = false;
+
+  constructor(number: number, load: Load, host: ActivationHost) {
+    const { key, incarnation } = load;
+    this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
+    this.#refusal = load.refusal;
+    this.#isCancelQueued = load.isCancelQueued === true;
+    if (load.retry !== undefined || load.snapshot === undefined) this.holdForCancel();
+    this.haltsAfterStart = load.haltsAfterStart === true;
+    this.unstarted = load.unstarted && new Set(load.unstarted);
+    this.usedStarts = load.starts && new AttemptStarts(key, number, host, load.starts);
+    this.remote = load.remote;
+    this.cause = { isResult: false, isRepeat: true, acceptedMs: load.sinceMs };
+    this.number = number;
+    this.key = key;
+    this.incarnation = incarnation;
+    this.host = host;
+    this.entry = host.machineNamed(machineOf(key));
+  }
+
+  get isRepeat(): boolean {
+    return this.cause.isRepeat;
+  }
+
+  get acceptedMs(): number | undefined {
+    return this.cause.acceptedMs;
+  }
+
+  /**
+   * Whether an accepted cancellation is on its way: still in the shard's mailbox, or already the `cancelTask` of the actor's
+   * queue. Until it arrives, the actor starts no new work that it would abort.
+   */
+  get isCancelQueued(): boolean {
+    return this.#isCancelQueued;
+  }
+
+  setCancelQueued(isQueued: boolean): void {
+    this.#isCancelQueued = isQueued;
+  }
+
+  get machine(): AnyStateMachine {
+    return this.entry!.machine;
+  }
+
+  get logic(): LogicLocator {
+    return this.host.logic;
+  }
+
+  get outgoing(): Outgoing {
+    return this.host;
+  }
+
+  get interception(): Interception | undefined {
+    return this.host.interception;
+  }
+
+  get alarm(): Alarm {
+    return this.host.alarm;
+  }
+
+  get timeMs(): () => number {
+    return this.host.timeMs;
+  }
+
+  hasMachine(name: string): boolean {
+    return this.host.code.machines.has(name);
+  }
+
+  exportNameOf(machine: AnyStateMachine): string | undefined {
+    return this.host.versions.nameOf(machine);
+  }
+
+  get queues(): DeclaredQueues {
+    return this.host.code.queues;
+  }
+
+  compareLimits(request: LimitedAttempt): void {
+    const warning = Namesakes.of(this.queues).compare(request);
+    if (warning !== undefined) this.host.warn(warning);
+  }
+
+  get holdsAttempts(): boolean {
+    return this.haltsAfterStart || this.cancelHold !== undefined || this.host.holdsAttempts(this.number);
+  }
+
+  holdForCancel(): void {
+    if (this.isCancelQueued) this.cancelHold ??= new CancelHold();
+  }
+
+  get starts(): AttemptStarts {
+    this.usedStarts ??= new AttemptStarts(this.key, this.number, this.host);
+    return this.usedStarts;
+  }
+
+  attemptFailed(error: unknown, attempt: FailedAttempt): void {
+    this.host.caller?.reportAttempt(this.key, error, attempt);
+  }
+
+  get data(): UserData {
+    return this.host.data;
+  }
+
+  get services(): unknown {
+    return this.host.code.services;
+  }
+
+  get strictDeploys(): boolean {
+    return this.host.code.strictDeploys === true;
+  }
+
+  beginAdapting(): Error | undefined {
+    if (this.#refusal !== undefined) return new RefusedLoadError(this.#refusal);
+    if (!this.isAdapting) this.host.report({ kind: 'adapting', activation: this.number });
+    this.isAdapting = true;
+    return undefined;
+  }
+
+  deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
+    // The shard rejects the call, or else records the dead letter. A request is rejected by its response.
+    if (reason === 'full' && path.length === 0 && !(REPLY_TO in event)) this.isFull = true;
+    else this.host.dropped(this.key, path, event, reason);
+  }
+
+  logged(values: readonly unknown[]): void {
+    console.log(`${this.key.join('/')}:`, ...values);
+  }
+
+  protected warnOfChanges({ changes }: InstanceFunctions): void {
+    for (const { kind, name, text } of changes.splice(0)) {
+      if (kind === 'added' || kind === 'undecided') continue;
+      const topic = `${kind === 'deferred' ? kind : 'unchecked'} ${name}`;
+      this.warnOnce(topic, () => new UncheckedDeployError(name, kind, text));
+    }
+  }
+
+  protected warnOfCopy(child: AnyActorRef): void {
+    const logic = logicOf(child);
+    const { checkedChildren } = this.entry!;
+    if (!isMachine(logic) || checkedChildren.has(logic)) return;
+    checkedChildren.add(logic);
+    const warning = checkSpawnedCopy(this.host.code, machineOf(this.key), logic);
+    if (warning !== undefined) this.warnOnce(warning.message, () => warning);
+  }
+
+  /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */
+  protected checkUnsaved({ unsaved }: Instance): boolean {
+    if (unsaved === undefined || !this.host.isDurable) return false;
+    const { kind, name } = unsaved;
+    this.warnOnce(kind, () =>
+      kind === 'listener' ? new ListenerLostError(name) : new ChildLostError(name, kind),
+    );
+    return true;
+  }
+
+  warnOnce(topic: string, warning: () => SynodError): void {
+    const { warned } = this.entry!;
+    if (!warned.has(topic)) this.host.warn(warning());
+    warned.add(topic);
+  }
+}

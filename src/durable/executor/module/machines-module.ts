@@ -1,0 +1,107 @@
+import type { AnyStateMachine } from 'xstate';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
+import { checkOption, flag } from '../../../../actors/support/options.ts';
+import { checkXStateOf } from '../../../../actors/xstate/library.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
+import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
+import type { AnyProvide } from '../../logic/provide.ts';
+import { scheduleMachine } from '../../logic/schedules/schedule-machine.ts';
+import type { ServiceUse } from '../../logic/steps/work/service-use.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
+import { describeType } from './config.ts';
+import { DeclaredQueues } from './declared-queues.ts';
+
+/**
+ * Converts a stored snapshot for the current version of a machine. Export migrations by machine name as
+ * `migrations` from the machines module. A migration runs when an actor is loaded whose saved `version`
+ * differs from the machine's. It also runs for each child that runs the exported machine.
+ *
+ * If the migration throws or does not synchronously return a snapshot, calls to that actor reject with
+ * `SYNOD_ACTOR_UNREADABLE`. The stored data is left unchanged, so a corrected migration can be deployed.
+ *
+ * @param snapshot The stored snapshot, in the format of XState's `getPersistedSnapshot`.
+ * @param version The `version` of the machine that saved the snapshot.
+ * @returns The converted snapshot, in the same format.
+ *
+ * @example
+ * const order: Migrate = (snapshot, version) =>
+ *   version === '1' ? { ...(snapshot as object), value: 'open' } : snapshot;
+ * export const migrations = { order };
+ */
+export type Migrate = (snapshot: unknown, version: string | undefined) => unknown;
+
+type ModuleExports = Readonly<Record<string, unknown>>;
+
+/** The contents of a machines module. */
+export interface UserCode {
+  readonly machines: ReadonlyMap<string, AnyStateMachine>;
+  /** Migrations, keyed by machine name. */
+  readonly migrations: ReadonlyMap<string, Migrate>;
+  readonly codecs: Codecs | undefined;
+  /** Whether a durable function must reach all its stored steps before it starts a new one or ends. */
+  readonly strictDeploys?: boolean | undefined;
+  /** The export of this name, which may be unrelated. See `AttributeFunctions`. */
+  readonly attributes?: unknown;
+  /** The export of this name, which may be unrelated. See `schemasOf`. */
+  readonly schemas?: unknown;
+  readonly queues: DeclaredQueues;
+  /** Supplies implementations for the machines. `provideCode` applies it. */
+  readonly provide?: AnyProvide | undefined;
+  /** The `services` of the system, which are no export. */
+  readonly services?: object | undefined;
+  /** Set once `provide` has been called with those. */
+  readonly serviceUse?: ServiceUse;
+  /** All exports of the module. They are searched for the logic of unnamed children. */
+  readonly exported: ModuleExports;
+}
+
+/**
+ * Extracts the machines, migrations, codecs, attributes, schemas, queues and `provide` function from the exports of a module.
+ * @throws BadOptionError if the codecs, `provide` or `strictDeploys` are invalid.
+ */
+export function userCodeOf(exported: ModuleExports): UserCode {
+  // A module may also export a machine under one of these names.
+  const [migrations, codecs, provide, strictDeploys] = [
+    'migrations',
+    'codecs',
+    'provide',
+    'strictDeploys',
+  ].map((name) => (isMachine(exported[name]) ? undefined : exported[name]));
+  checkOption(flag, strictDeploys, 'strictDeploys');
+  checkOption(CODECS_RULE, codecs, 'codecs');
+  if (provide !== undefined && typeof provide !== 'function') {
+    const message = `provide: expected a function that returns implementations by machine name; received ${describeType(provide)}`;
+    throw new BadOptionError('provide', undefined, '', message);
+  }
+  return {
+    machines: new Map(Object.entries(machinesOf(exported))),
+    migrations: new Map(Object.entries(migrations ?? {})),
+    codecs: codecs as Codecs | undefined,
+    strictDeploys: strictDeploys === true,
+    attributes: exported.attributes,
+    schemas: exported.schemas,
+    queues: new DeclaredQueues(exported.queues),
+    provide: provide as AnyProvide | undefined,
+    exported,
+  };
+}
+
+/**
+ * Returns the machines that a module exports, keyed by export name.
+ * @throws XStateUnsupportedError if a machine comes from a version of XState that Synod cannot run.
+ */
+export function machinesOf(exported: ModuleExports): Record<string, AnyStateMachine> {
+  const entries = Object.entries(exported).filter((entry): entry is [string, AnyStateMachine] =>
+    isMachine(entry[1]),
+  );
+  for (const [, machine] of entries) checkXStateOf(machine);
+  return Object.fromEntries(entries);
+}
+
+/** Returns the machine that runs the actors with a name: an exported one, or the one that Synod has built in. */
+export function machineIn(
+  { machines }: Pick<UserCode, 'machines'>,
+  name: string,
+): AnyStateMachine | undefined {
+  return name === SCHEDULE_MACHINE ? scheduleMachine() : machines.get(name);
+}

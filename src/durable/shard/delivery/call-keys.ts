@@ -1,0 +1,203 @@
+import type { Queue } from '../../../../machines/shared/queue.ts';
+import { erasedKey, isPending, type KeyRecord } from '../../data/key-record.ts';
+import {
+  type ActorKey,
+  type ActorPredicate,
+  type Caller,
+  type KeyAddress,
+  keyOf,
+  keyPath,
+  uniqueName,
+  type Watcher,
+} from '../../messages/addresses.ts';
+import type { Reply, Result } from '../../messages/client-messages.ts';
+import { type EndOperation, type EventOperation, isReopening } from '../../messages/operations/event.ts';
+import type { KeyedOperation } from '../../messages/operations/keyed.ts';
+import { detached, type Operation, withTrace } from '../../messages/operations.ts';
+import type { Notices } from '../responses/notices.ts';
+import { type Replies, replyOf } from '../responses/replies.ts';
+import type { Background, Work } from '../state/background.ts';
+import type { Directory } from '../state/directory.ts';
+import { type KeyStore, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
+import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
+
+const KEYS_PER_PAGE = 512;
+
+interface CallKeysOptions extends SweeperOptions {
+  readonly keyRecords: KeyStore;
+  readonly directory: Directory;
+  readonly replies: Replies;
+  readonly notices: Notices;
+  readonly outgoing: Queue<Operation>;
+  readonly keysMs: number;
+}
+
+/**
+ * Deduplicates the calls that have an idempotency key. A key is stored in the commit that queues its event, and is
+ * kept even if its actor is deleted.
+ *
+ * The event belongs to the key, and not to a caller: its outcome is sent to a {@link keyPath}, and stored with the key. All
+ * callers, including the first, wait for the key. The outcome is therefore kept even if no caller is left.
+ *
+ * The failure of the actor is the only outcome that is not final, because a retry can still lead to a reply.
+ */
+export class CallKeys {
+  readonly #options: CallKeysOptions;
+  readonly #sweeper: Sweeper<KeyTime> | undefined;
+
+  constructor(options: CallKeysOptions) {
+    const { keyRecords, reads, keysMs } = options;
+    this.#options = options;
+    if (keysMs === Number.POSITIVE_INFINITY) return;
+    this.#sweeper = new Sweeper<KeyTime>(options, {
+      keptMs: keysMs,
+      stored: (fromMs) => keyTimesIn(reads.journal, fromMs),
+      probe: ({ hash, needsRecord }) => needsRecord && keyRecords.get(hash),
+      remove: (time) => this.#sweep(time),
+    });
+    const [oldest] = keyTimesIn(reads.journal);
+    if (oldest !== undefined) this.#sweeper.note(oldest);
+  }
+
+  /** Makes the read of a key, if any. See `Reads`. */
+  probe(hash: string | undefined): void {
+    if (hash !== undefined) this.#options.keyRecords.probe(hash);
+  }
+
+  /** Returns the result of a call, or undefined if its key is free and its event should be queued. */
+  check(operation: KeyedOperation, caller: Caller | undefined): Result | undefined {
+    const { hash, digest, awaits, isRepeated } = operation;
+    const record = this.#find(hash);
+    if (record === undefined) {
+      if (isRepeated) return 'keyExpired';
+      return this.#options.keyRecords.isFull ? 'keysFull' : undefined;
+    }
+    if (record.placement !== undefined) return awaits === 'response' ? 'stopped' : 'accepted';
+    if (record.digest !== digest) {
+      if (caller === undefined) this.#options.notices.deadLetter(eventOf(operation), 'conflict');
+      return 'conflict';
+    }
+    if (awaits === record.awaits) return this.#resultOf(hash, record, caller);
+    return awaits === 'response' ? 'notRequested' : 'accepted';
+  }
+
+  /** Stores a free key. Returns the event that the same commit must queue, and the result of the call. */
+  take(operation: KeyedOperation, caller: Caller | undefined): { event: EventOperation; result: Result } {
+    const { machine, id, hash, digest, awaits } = operation;
+    const acceptedMs = Math.floor(this.#options.clock.timeMs());
+    const record = { machine, id, digest, awaits, acceptedMs, sinceMs: acceptedMs };
+    this.#keep(hash, record, undefined);
+    const watcher = watcherOf(hash, record);
+    const address = awaits === 'response' ? { requester: watcher } : { receiptPath: watcher.path };
+    const event = eventOf(operation);
+    return {
+      event: awaits === 'acceptance' ? event : { ...event, ...address },
+      result: this.#resultOf(hash, record, caller),
+    };
+  }
+
+  /** Stores the first outcome that arrives for a key, and passes it to the callers. Ignores later ones. */
+  settle({ hash, acceptedMs }: KeyAddress, operation: EventOperation | EndOperation): void {
+    const { keyRecords } = this.#options;
+    const record = keyRecords.get(hash);
+    if (isReopening(operation)) {
+      this.#reopen({ hash, acceptedMs }, record, operation);
+      return;
+    }
+    if (record?.acceptedMs !== acceptedMs || !isPending(record)) return;
+    const reply = replyOf(detached(operation));
+    keyRecords.set(hash, { ...record, reply }, record.sinceMs);
+    this.#endWait(hash, record, reply);
+  }
+
+  /**
+   * Reduces the keys of deleted actors to their hashes. It reads all keys, because an index by actor would cost every
+   * call a write. A key that still awaits its outcome belongs to the next actor with that id.
+   */
+  *erase(isErased: ActorPredicate, background: Background): Work {
+    const { keyRecords } = this.#options;
+    for (let from = ''; ; yield* background.nextTurn()) {
+      const { records, next } = yield* background.read(
+        () => keyRecords.page(from, KEYS_PER_PAGE),
+        KEYS_PER_PAGE,
+      );
+      for (const [hash, record] of records)
+        if (isErased(keyOf(record)) && !isPending(record))
+          keyRecords.set(hash, erasedKey(record), record.sinceMs);
+      if (next === undefined) return;
+      from = next;
+    }
+  }
+
+  #reopen(address: KeyAddress, record: KeyRecord | undefined, { machine, id }: Operation): void {
+    const { keyRecords, outgoing } = this.#options;
+    if (record?.acceptedMs === address.acceptedMs && record.reply?.kind === 'failed')
+      keyRecords.set(address.hash, { ...record, reply: undefined }, record.sinceMs);
+    // The key has expired while its actor was failed.
+    else outgoing.push({ kind: 'unwatch', machine, id, watcher: { machine, id, path: keyPath(address) } });
+  }
+
+  #resultOf(hash: string, record: KeyRecord, caller: Caller | undefined): Result {
+    const { replies } = this.#options;
+    const { awaits, reply } = record;
+    if (awaits === 'acceptance' || caller === undefined) return 'accepted';
+    if (reply === undefined) replies.awaitResponse(caller, responderOf(hash));
+    else replies.resolve(caller, keyOf(record), reply, true);
+    return 'pending';
+  }
+
+  /** Returns the record of a key. Removes it first if it has expired, because a sweep can be late. */
+  #find(hash: string): KeyRecord | undefined {
+    const { keyRecords, replies, clock, keysMs } = this.#options;
+    const record = keyRecords.get(hash);
+    const nowMs = clock.timeMs();
+    if (record === undefined || record.sinceMs + keysMs > nowMs) return record;
+    if (replies.isAwaited(uniqueName(responderOf(hash))))
+      return this.#keep(hash, { ...record, sinceMs: Math.floor(nowMs) }, record.sinceMs);
+    keyRecords.set(hash, null, record.sinceMs);
+    if (isPending(record)) this.#endWait(hash, record, { kind: 'keyExpired' });
+    return undefined;
+  }
+
+  #sweep({ hash, sinceMs, needsRecord }: KeyTime): void {
+    const { keyRecords } = this.#options;
+    if (needsRecord || keyRecords.isChanged(hash)) this.#find(hash);
+    else keyRecords.set(hash, null, sinceMs);
+  }
+
+  #keep(hash: string, record: KeyRecord, previousMs: number | undefined): KeyRecord {
+    this.#options.keyRecords.set(hash, record, previousMs);
+    this.#sweeper?.note({ hash, sinceMs: record.sinceMs, needsRecord: true });
+    return record;
+  }
+
+  /** Replies to the callers that wait for a key, and removes the watch that its request has left at the actor. */
+  #endWait(hash: string, record: KeyRecord, reply: Reply): void {
+    const { directory, replies, outgoing } = this.#options;
+    for (const caller of replies.callersOf(uniqueName(responderOf(hash))))
+      replies.resolve(caller, keyOf(record), reply, true);
+    // A retry finds the keys to reopen among the watchers.
+    if (record.awaits !== 'response' || reply?.kind === 'failed') return;
+    const watcher = watcherOf(hash, record);
+    const actor = directory.inMemory(keyOf(record));
+    if (actor?.removeWatcher(watcher)) directory.noteChanged(actor);
+    // The request of an expired key may still be in the mailbox.
+    else if (actor === undefined || reply?.kind === 'keyExpired')
+      outgoing.push({ kind: 'unwatch', machine: record.machine, id: record.id, watcher });
+  }
+}
+
+/** Returns the event of a call, without an address for its outcome. */
+export function eventOf({ machine, id, data, awaits, trace }: KeyedOperation): EventOperation {
+  const event = { kind: awaits === 'acceptance' ? 'send' : 'ask', machine, id, data, path: [] } as const;
+  return withTrace<EventOperation>(awaits === 'response' ? { ...event, wantsResponse: true } : event, trace);
+}
+
+function watcherOf(hash: string, { machine, id, acceptedMs }: KeyRecord): Watcher {
+  return { machine, id, path: keyPath({ hash, acceptedMs }) };
+}
+
+/** Returns what the callers of a key wait for in place of an actor. No machine has an empty name. */
+function responderOf(hash: string): ActorKey {
+  return ['', hash];
+}

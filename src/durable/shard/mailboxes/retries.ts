@@ -1,0 +1,235 @@
+import { DataCodec } from '../../data/codec/data-codec.ts';
+import { eventOfOperation, isCancel } from '../../data/event-type.ts';
+import { recoverFormat4Failure } from '../../data/migrations/format-4-actors.ts';
+import type { Retry } from '../../data/stored-entry.ts';
+import { isResponse, requesterOf } from '../../logic/responses.ts';
+import { isRejection } from '../../logic/retry/attempt.ts';
+import { isInvocationPath, keyOf, namesOf, uniqueName } from '../../messages/addresses.ts';
+import type { Reply } from '../../messages/client-messages.ts';
+import { EVENT_CAUSE, type Load } from '../../messages/executor-messages.ts';
+import { SKIPPED } from '../../messages/history.ts';
+import type { EndOperation, EventOperation } from '../../messages/operations/event.ts';
+import {
+  isEnd,
+  isInput,
+  keyPathOf,
+  type MachineOperation,
+  type Operation,
+  withTrace,
+} from '../../messages/operations.ts';
+import type { Directory } from '../state/directory.ts';
+import type { Entry } from '../state/mailbox-entries.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Mailboxes } from './mailboxes.ts';
+import { linkOf, type Watchers } from './watchers.ts';
+
+// The shard's part in `retry`, which resumes an actor that has failed permanently.
+
+interface RetryServices {
+  readonly directory: Directory;
+  readonly mailboxes: Mailboxes;
+  readonly watchers: Watchers;
+}
+
+type Response = EventOperation | EndOperation;
+
+/**
+ * Keeps an event for a failed actor if the actor was waiting for it: the response for an invocation, or the end of a
+ * watched actor. It is not sent again, so the actor would wait forever after a retry.
+ */
+export function holdResponse(directory: Directory, actor: ManagedActor, response: Response): void {
+  if (isResponse(response) ? linkOf(actor, response.path) === undefined : !isEnd(response)) return;
+  const held = actor.record!.heldResponses ?? [];
+  const earlier = held.find((other) => isForSameInvocation(other, response));
+  if (earlier !== undefined && !isProvisional(actor, earlier)) return;
+  actor.record!.heldResponses = [...held.filter((other) => other !== earlier), response];
+  directory.noteChanged(actor);
+}
+
+/** Keeps a cancellation for the retry of a failed actor. Its callees do not wait for that retry. */
+export function holdCancel(
+  { directory, watchers }: RetryServices,
+  actor: ManagedActor,
+  { machine, id, data }: EventOperation,
+): void {
+  const { heldResponses = [] } = actor.record!;
+  if (heldResponses.some(isCancel)) return;
+  actor.record!.heldResponses = [
+    ...heldResponses,
+    { kind: 'post', machine, id, data: new Uint8Array(data), path: [] },
+  ];
+  directory.noteChanged(actor);
+  watchers.cancelCallees(actor);
+}
+
+function isForSameInvocation(one: Operation, other: Operation): boolean {
+  return isResponse(one) && isResponse(other) && (one as Response).path[0] === (other as Response).path[0];
+}
+
+/**
+ * Returns whether an operation reports a state of another actor that may have changed since. A retry asks again
+ * instead of delivering such a report.
+ */
+function isProvisional(actor: ManagedActor, operation: Operation): operation is EndOperation {
+  if (!isEnd(operation)) return false;
+  const { kind, data, path, reason = 'failed', request } = operation;
+  // An actor that is started again under the same id has an output, but does not know an earlier request.
+  const isForOutput = isInvocationPath(path) && linkOf(actor, path)?.isForOutput === true;
+  if (kind === 'done') return isForOutput && data === undefined;
+  return isForOutput || reason === 'failed' || request !== undefined;
+}
+
+/**
+ * Clears the failure of an actor whose first mailbox entry is a `retry`, and turns that entry into the operation
+ * that has failed. If there is nothing to repeat, the entry becomes a read, which completes once the actor is
+ * loaded. Returns a rejection instead if the actor cannot be resumed.
+ */
+export function beginRetry(
+  services: RetryServices,
+  actor: ManagedActor,
+  { isSkipping, listsCallees, goneCallees, repairedCallees }: Operation<'retry'>,
+): Reply | undefined {
+  const { directory, mailboxes, watchers } = services;
+  if (actor.state !== 'failed') return rejectionOfRetry(actor);
+  if (listsCallees && actor.callees.length > 0)
+    return { kind: 'response', data: new DataCodec().pack(actor.callees.map(keyOf)) };
+  const record = actor.record!;
+  const { failedOperation, heldResponses = [] } = record;
+  const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
+  const later = heldResponses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
+  const failed = later ?? failedOperation;
+  if (record.snapshot === undefined && failed === undefined) return { kind: 'noInput' };
+  if (record.snapshot === undefined && isSkipping) return { kind: 'noSnapshot' };
+  if (!recoverFormat4Failure(record)) return { kind: 'noInput' };
+
+  const entry = actor.mailbox.at(0)!;
+  const isRepeated = failed !== undefined && !isSkipping && isRepeatable(actor, failed);
+  const failedCallees = heldResponses
+    .filter((held) => isProvisional(actor, held))
+    .map(({ watched }) => uniqueName(watched));
+  const callees = goneCallees && { failedCallees, goneCallees, repairedCallees };
+  entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed, ...callees };
+  // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
+  const trace = entry.operation.trace ?? failed?.trace;
+  const repeated: Operation = isRepeated ? withoutCaller(failed) : { kind: 'read', ...namesOf(actor.key) };
+  actor.replaceHead(withTrace(repeated, trace));
+  // The failed macrostep has moved its floor into the record, so that the repetition produces the same keys.
+  entry.childFloor = undefined;
+  mailboxes.update(entry);
+  watchers.reopenKeys(actor, repeated);
+  // The failure has added this link, but older data lacks it.
+  if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
+  for (const response of heldResponses) if (response !== later) releaseResponse(services, actor, response);
+  actor.processed = entry.sequence;
+  clearFailure(directory, actor);
+  return undefined;
+}
+
+/** Returns the reply to the retry of an actor that has not failed. */
+function rejectionOfRetry({ state, result }: ManagedActor): Reply {
+  if (state === 'absent') return { kind: 'noActor' };
+  if (state === 'unreadable') return { kind: 'failed', error: result };
+  return { kind: 'notFailed' };
+}
+
+function isRepeatable(actor: ManagedActor, failed: MachineOperation): boolean {
+  // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
+  if (failed.kind === 'outcome') return !isRejection(eventOfOperation(failed));
+  return !isProvisional(actor, failed);
+}
+
+/** Queues a response that was held during the failure, or asks for it again if it may be outdated. */
+function releaseResponse(
+  { mailboxes, watchers }: RetryServices,
+  actor: ManagedActor,
+  response: Response,
+): void {
+  if (isProvisional(actor, response)) watchers.waitAgain(response);
+  else queueResponse(mailboxes, actor, response);
+}
+
+function clearFailure(directory: Directory, actor: ManagedActor): void {
+  const record = actor.record!;
+  actor.crashes = undefined;
+  record.error = undefined;
+  record.failedOperation = undefined;
+  record.heldResponses = undefined;
+  record.restarts = 0;
+  record.restartMs = 0;
+  directory.setStatus(actor, 'active');
+  directory.noteChanged(actor);
+}
+
+/** Completes a retry that has no operation to repeat, once the actor is loaded. */
+export function endRetry(
+  { directory, watchers }: RetryServices,
+  actor: ManagedActor,
+  { isSkipping, unrepeated }: Retry,
+): void {
+  if (unrepeated === undefined) return;
+  if (isSkipping) {
+    watchers.releaseLink(actor, unrepeated);
+    directory.addMacrostep(actor, SKIPPED);
+    directory.noteChanged(actor);
+  } else if (isEnd(unrepeated)) {
+    watchers.waitAgain(unrepeated);
+  }
+}
+
+/** Restores the failure of an actor that could not be loaded for the retry in its first mailbox entry. */
+export function undoRetry(directory: Directory, actor: ManagedActor): void {
+  const head = actor.mailbox.at(0)!;
+  const record = actor.record!;
+  record.error = head.retry!.error;
+  record.failedOperation = failedOperationOf(head);
+  directory.setStatus(actor, 'error');
+  directory.noteChanged(actor);
+}
+
+/** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
+function queueResponse(mailboxes: Mailboxes, actor: ManagedActor, response: Response): void {
+  const later = actor.mailbox.slice(1).find(({ operation }) => isForSameInvocation(operation, response));
+  if (later === undefined) {
+    mailboxes.append(actor, response);
+    return;
+  }
+  later.operation = response;
+  mailboxes.update(later);
+}
+
+/**
+ * The original caller has already received the failure. So have a requester and an idempotency key, but a retry can make
+ * them wait again.
+ */
+function withoutCaller(operation: MachineOperation): MachineOperation {
+  if (operation.kind !== 'send' && operation.kind !== 'ask' && operation.kind !== 'post') return operation;
+  // With `wantsResponse`, the reply would go to the caller of the retry.
+  if (keyPathOf(operation) !== undefined) return { ...operation, wantsResponse: undefined, trace: undefined };
+  const { machine, id, data, path } = operation;
+  return { kind: 'post', machine, id, data, path, requester: requesterOf(operation) };
+}
+
+/** Returns the operation that a retry repeats or drops. */
+export function failedOperationOf({ operation, retry }: Entry): MachineOperation | undefined {
+  return operation.kind === 'read' ? retry?.unrepeated : (operation as MachineOperation);
+}
+
+/** Returns the parts of a load that depend on whether it begins a retry. */
+export function retryPartsOf({
+  mailbox,
+  record,
+}: ManagedActor): Pick<Load, 'reservations' | 'retry' | 'trace'> {
+  const head = mailbox.at(0);
+  const isRepeating = head?.retry !== undefined && head.operation.kind !== 'read';
+  // Any other event would reuse the idempotency keys of the event that has failed.
+  const reservations = record!.reservations?.filter(({ cause }) => isRepeating || cause !== EVENT_CAUSE);
+  if (head?.retry === undefined) return { reservations };
+  const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
+  const { error, unrepeated, ...retry } = head.retry;
+  const isForExecutor = failed && (isInput(failed) || (retry.isSkipping && isResponse(failed)));
+  return {
+    reservations,
+    retry: { ...retry, input: isForExecutor ? failed : undefined },
+    trace: head.operation.trace,
+  };
+}

@@ -1,0 +1,269 @@
+import { expect } from 'chai';
+import { createMachine } from 'xstate';
+import { fromSteps, type StepsContext } from '../../../../src/durable/logic/index.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { type Body, fails, recorder, started } from './harness.ts';
+
+/** Starts a function that runs `reserve` and `charge`, and then waits for an event. */
+async function waiting() {
+  const { ran, does } = recorder();
+  /** Returns a function with these steps in sequence. `wait` stands for the `receive`. */
+  const sequence =
+    (...names: string[]): Body =>
+    async ({ step, receive }) => {
+      const results: unknown[] = [];
+      for (const name of names)
+        if (name === 'wait') await receive(name, { type: 'go' });
+        else results.push(await step(name, does(name, `${name} ${names.length}`)));
+      return results;
+    };
+  const run = await started(sequence('reserve', 'charge', 'wait', 'ship'));
+  ran.length = 0;
+  const finish = async () => {
+    await run.actor.send({ type: 'go' });
+    return run.output();
+  };
+  return { ...run, ran, does, sequence, finish };
+}
+
+const editing = (edit: (steps: StepsContext['steps']) => unknown) => ({
+  migrations: {
+    run: (snapshot: { context: StepsContext }) => ({
+      ...snapshot,
+      context: { ...snapshot.context, steps: edit(snapshot.context.steps) },
+    }),
+  },
+});
+
+describe('a deploy that changes a durable function', () => {
+  it('keeps the results of completed steps, and runs the new code of the others', async () => {
+    const { deploy, sequence, finish, ran } = await waiting();
+    await deploy(sequence('reserve', 'charge', 'wait', 'ship', 'thank'));
+    expect(await finish()).to.deep.equal(['reserve 4', 'charge 4', 'ship 5', 'thank 5']);
+    expect(ran).to.deep.equal(['ship', 'thank']);
+  });
+
+  it('runs a step that it has added before completed ones, and repeats none of them', async () => {
+    const { system, deploy, sequence, finish, ran, value } = await waiting();
+    await deploy(sequence('reserve', 'screen', 'charge', 'wait', 'ship'));
+    expect([ran, await value()]).to.deep.equal([['screen'], 'wait']);
+    await system.crash();
+    expect(await finish()).to.deep.equal(['reserve 4', 'screen 5', 'charge 4', 'ship 5']);
+  });
+
+  it('ignores the result of a removed step, also after later steps and a crash', async () => {
+    const { system, actor, deploy, sequence, finish, ran } = await waiting();
+    await deploy(sequence('charge', 'wait', 'ship', 'wait'));
+    await actor.send({ type: 'go' });
+    await system.advance(0);
+    await system.crash();
+    expect([await finish(), ran]).to.deep.equal([['charge 4', 'ship 4'], ['ship']]);
+  });
+
+  it('finds reordered steps by their names', async () => {
+    const { deploy, sequence, finish, ran } = await waiting();
+    await deploy(sequence('charge', 'reserve', 'wait'));
+    expect([await finish(), ran]).to.deep.equal([['charge 4', 'reserve 4'], []]);
+  });
+
+  it('strands the actor before a renamed step runs, until the name is back', async () => {
+    const { deploy, sequence, finish, ran, whyStranded } = await waiting();
+    await deploy(sequence('reserve', 'bill', 'wait', 'ship'));
+    expect(await whyStranded()).to.contain(
+      "would start the step 'bill' before it has reached the stored step 'charge' (done)",
+    );
+    await deploy(sequence('reserve', 'charge', 'wait'));
+    expect([await finish(), ran]).to.deep.equal([['reserve 4', 'charge 4'], []]);
+  });
+
+  it('lets a migration rename a stored step', async () => {
+    const { deploy, sequence, finish, ran } = await waiting();
+    const rename = editing((steps) =>
+      steps.map((step) => (step.name === 'charge' ? { ...step, name: 'bill' } : step)),
+    );
+    await deploy(sequence('reserve', 'bill', 'wait'), '2', rename);
+    expect([await finish(), ran]).to.deep.equal([['reserve 4', 'charge 4'], []]);
+  });
+
+  it('lets a migration drop a stored step, so that its replacement runs', async () => {
+    const { deploy, sequence, finish, ran } = await waiting();
+    const drop = editing((steps) => steps.filter(({ name }) => name !== 'charge'));
+    await deploy(sequence('reserve', 'bill', 'wait'), '2', drop);
+    expect([await finish(), ran]).to.deep.equal([['reserve 4', 'bill 3'], ['bill']]);
+  });
+
+  for (const names of [
+    ['reserve', 'charge', 'ship'],
+    ['reserve', 'charge'],
+  ])
+    it(`strands a run that no longer reaches its wait, but ends with ${names.at(-1)}`, async () => {
+      const { deploy, sequence, ran, whyStranded } = await waiting();
+      await deploy(sequence(...names));
+      expect(await whyStranded()).to.contain("reached the stored receive 'wait' (running)");
+      expect(ran).to.deep.equal([]);
+    });
+
+  it('lets a migration drop a wait', async () => {
+    const { deploy, sequence, output } = await waiting();
+    await deploy(
+      sequence('charge', 'ship'),
+      '2',
+      editing((steps) => steps.filter(({ name }) => name === 'charge')),
+    );
+    expect(await output()).to.deep.equal(['charge 4', 'ship 2']);
+  });
+
+  it('strands the actor if a migration returns anything but steps', async () => {
+    const { deploy, sequence, whyStranded } = await waiting();
+    await deploy(
+      sequence('reserve', 'charge', 'wait'),
+      '2',
+      editing((steps) => steps.map(({ name }) => name)),
+    );
+    expect(await whyStranded()).to.contain('context.steps');
+  });
+
+  it('strands the actor, instead of failing it, if the new code throws before it has caught up', async () => {
+    const { deploy, sequence, finish, whyStranded } = await waiting();
+    await deploy(fails('typo'));
+    expect(await whyStranded()).to.contain('typo');
+    await deploy(sequence('charge', 'wait'));
+    expect(await finish()).to.deep.equal(['charge 4']);
+  });
+
+  it('strands the actor if the function becomes a statechart', async () => {
+    const { system, whyStranded } = await waiting();
+    await system.deploy({ machines: { run: createMachine({}) } });
+    await system.advance(0);
+    expect(await whyStranded()).to.contain('saved by a function');
+  });
+
+  it('lets an old run keep its path, by a flag in its input or in a migration', async () => {
+    const { system, deploy, sequence, finish, ran } = await waiting();
+    const migrations = {
+      run: (snapshot) => ({ ...snapshot, context: { ...snapshot.context, input: 'old' } }),
+    };
+    const patched: Body = (steps) =>
+      sequence('reserve', steps.input === 'old' ? 'charge' : 'bill', 'wait')(steps);
+    await deploy(patched, '2', { migrations });
+    await finish();
+    await system.start('run', { id: '2' });
+    await system.advance(0);
+    expect(ran).to.deep.equal(['reserve', 'bill']);
+  });
+
+  const racers: Record<string, (step: (name: string) => Promise<unknown>) => Promise<unknown>[]> = {
+    'before the winner': (step) => [step('log').then(() => step('pay'))],
+    'after the winner': (step) => [
+      step('pay')
+        .then(() => step('log'))
+        .then(() => step('log'))
+        .then(() => 'pay'),
+    ],
+    'as a further racer': (step) => [step('pay'), step('log')],
+  };
+  for (const [title, changed] of Object.entries(racers))
+    it(`keeps the winner of a race if it adds a step ${title}`, async () => {
+      const racing =
+        (branches: typeof changed): Body =>
+        async ({ step, sleep, receive }) => {
+          const slowly = (name: string) =>
+            step(name, ({ attempt }) => (attempt > 1 ? name : fails('busy')()), { backOffMs: 100 });
+          const winner = await Promise.race([...branches(slowly), sleep('limit', 500)]);
+          await receive('wait', { type: 'go' });
+          return winner;
+        };
+      const { system, actor, deploy, output } = await started(racing((step) => [step('pay')]));
+      await system.advance(1000);
+      await deploy(racing(changed));
+      await system.crash();
+      await system.advance(1000);
+      await system.crash();
+      await actor.send({ type: 'go' });
+      expect(await output()).to.equal('pay');
+    });
+
+  const uses: Record<string, (result: never) => boolean> = {
+    'compares it with a string': ({ status }) => status === 'approved',
+    'follows it in a loop': (node: { parent: never }) => {
+      while (node.parent) node = node.parent;
+      return true;
+    },
+  };
+  for (const [title, isApproved] of Object.entries(uses))
+    it(`runs an added step if the function ${title}`, async () => {
+      const { system, finish, ran, does } = await waiting();
+      const run = fromSteps(async ({ step, receive }) => {
+        if (!isApproved((await step('screen', () => ({ status: 'approved' }))) as never)) return 'refused';
+        await step('reserve', does('reserve'));
+        await step('charge', does('charge'));
+        await receive('wait', { type: 'go' });
+        return 'finished';
+      });
+      await system.deploy({ machines: { run } });
+      expect([await finish(), ran]).to.deep.equal(['finished', []]);
+    });
+
+  it('counts a timeout that it adds from the start of the wait', async () => {
+    const { system, deploy, value } = await started(({ receive }) => receive('wait', { type: 'go' }));
+    await system.advance(4000);
+    await deploy(({ receive }) => receive('wait', { type: 'go', timeoutMs: 5000 }));
+    await system.advance(1000);
+    expect(await value()).to.equal('done');
+  });
+
+  it('cancels a timeout that it removes', async () => {
+    const { system, deploy, value } = await started(({ receive }) =>
+      receive('wait', { type: 'go', timeoutMs: 5000 }),
+    );
+    await deploy(({ receive }) => receive('wait', { type: 'go' }));
+    await system.advance(60_000);
+    expect(await value()).to.equal('wait');
+  });
+
+  it('keeps the end of a sleep that has started', async () => {
+    const { system, deploy, value } = await started(({ sleep }) => sleep('rest', 5000));
+    await deploy(({ sleep }) => sleep('rest', 60_000));
+    await system.advance(5000);
+    expect(await value()).to.equal('done');
+  });
+
+  it('runs the new code of a step that is backing off, with the same key', async () => {
+    let key: string | undefined;
+    const { deploy, output } = await started(({ step }) =>
+      step('ship', ({ idempotencyKey }) => {
+        key = idempotencyKey;
+        throw new Error('bug');
+      }),
+    );
+    await deploy(({ step }) => step('ship', ({ idempotencyKey }) => idempotencyKey));
+    expect(await output()).to.equal(key);
+  });
+
+  it('lets `retry` continue a function that had a bug', async () => {
+    const { actor, deploy, output } = await started(async ({ step }) => (await step('load', () => null))!.id);
+    expect((await actor.describe()).status).to.equal('error');
+    await deploy(async ({ step }) => [await step('load', () => 'again')]);
+    await actor.retry();
+    expect(await output()).to.deep.equal([null]);
+  });
+
+  it('strands a statechart whose invoked function has a renamed step', async () => {
+    const parent = (name: string) =>
+      createMachine({
+        invoke: {
+          id: 'work',
+          src: fromSteps(async ({ step, sleep }) => {
+            await step(name, () => 1);
+            await sleep('rest', 5000);
+          }),
+        },
+      });
+    const { system } = await started(() => 1, { machines: { parent: parent('charge') } });
+    await system.start('parent', { id: 'p' });
+    await system.deploy({ machines: { parent: parent('bill'), run: fromSteps(() => 1) } });
+    expect((await rejectionOf(system.get('parent', 'p').send({ type: 'go' }))).message).to.contain(
+      "reached the stored step 'charge'",
+    );
+  });
+});

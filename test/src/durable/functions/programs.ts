@@ -1,0 +1,202 @@
+/* Generated durable functions, and a model that runs them on plain promises. */
+import type { Random } from '../../../../actors/core/world.ts';
+import type { Steps } from '../../../../src/durable/logic/index.ts';
+
+export interface Leaf {
+  readonly kind: 'step' | 'sleep' | 'receive' | 'send' | 'throw';
+  readonly name: string;
+  readonly size: number;
+  /** The type of event that a `receive` waits for. */
+  readonly type: string;
+  // The remaining properties come from edits.
+  /** Identifies what the leaf does, whatever its kind, name and id are now. */
+  readonly effect?: string;
+  readonly id?: string;
+  readonly added?: boolean;
+  /** Makes the function read a part that only the results of the new code have. */
+  readonly readsReceipt?: boolean;
+}
+
+export interface Node {
+  /** `patched` runs its first part for old runs, and its second for new ones. */
+  readonly kind: (typeof NODES)[number] | 'patched';
+  readonly parts: readonly Program[];
+  /** Changes the condition of a branch or a loop. */
+  readonly offset?: number;
+}
+
+export type Program = Leaf | Node;
+
+const LEAVES = ['step', 'step', 'step', 'step', 'step', 'sleep', 'receive', 'receive', 'send'] as const;
+const NODES = [
+  'sequence',
+  'all',
+  'allSettled',
+  'race',
+  'race',
+  'any',
+  'branch',
+  'loop',
+  'try',
+  'try',
+  'background',
+] as const;
+export const EVENT_TYPES = ['a', 'b'];
+
+export const pick = <Item>(random: Random, items: readonly Item[]): Item =>
+  items[random.integer(0, items.length - 1)]!;
+
+export function programOf(random: Random, depth = 0): Program {
+  if (depth > 0 && random.next() < depth / 3.5) {
+    const kind = random.next() < 0.03 ? 'throw' : pick(random, LEAVES);
+    // Few names, so that they repeat.
+    const name = pick(random, EVENT_TYPES);
+    return { kind, name, type: name, size: random.integer(0, 5) };
+  }
+  const parts = Array.from({ length: random.integer(2, 3) }, () => programOf(random, depth + 1));
+  return { kind: depth === 0 ? 'sequence' : pick(random, NODES), parts };
+}
+
+/** A call of the function, or a result that it has received. `state` depends on all earlier results and their order. */
+export interface Observation {
+  readonly label: string;
+  readonly state: number;
+  readonly result?: { readonly isError: boolean; readonly value: unknown };
+}
+
+export function isCancellation(result: Observation['result']): boolean {
+  return result?.isError === true && String(result.value).endsWith('was cancelled');
+}
+
+/** Performs a leaf of a program. */
+export type Perform = (leaf: Leaf, call: Observation, signal?: AbortSignal) => Promise<unknown>;
+
+/** Runs a program as nested async helpers that share a variable, and appends what happens to `trace`. */
+export async function interpret(
+  program: Program,
+  perform: Perform,
+  trace: Observation[],
+  patched?: Steps['patched'],
+): Promise<unknown> {
+  let state = 1;
+  const counts = new Map<string, number>();
+  // Choosing adds no promise job, which could decide a race.
+  const run = (part: Program, signal?: AbortSignal): Promise<unknown> =>
+    runChosen(part.kind === 'patched' ? part.parts[Number(patched!('edit'))]! : part, signal);
+  const runChosen = async (part: Program, signal?: AbortSignal): Promise<unknown> => {
+    if ('name' in part) {
+      if (part.kind === 'throw') throw new Error('thrown');
+      const name = part.effect ?? `${part.kind} ${part.name}`;
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+      const label = `${name} ${counts.get(name)}`;
+      const note = (isError: boolean, value: unknown): void => {
+        for (const letter of part.added ? '' : `${label}${JSON.stringify(value)}`)
+          state = (state * 31 + letter.charCodeAt(0)) % 1_000_003;
+        trace.push({ label, state, result: { isError, value } });
+      };
+      trace.push({ label, state });
+      let value: unknown;
+      try {
+        value = await perform(part, { label, state }, signal);
+      } catch (error) {
+        note(true, (error as Error).message);
+        throw error;
+      }
+      note(false, value);
+      return part.readsReceipt ? (value as { receipt: { id: number } }).receipt.id : value;
+    }
+    const { kind, parts, offset = 0 } = part;
+    const [first, second, third] = parts as [Program, Program, Program?];
+    const results: unknown[] = [];
+    switch (kind) {
+      case 'sequence':
+        for (const inner of parts) results.push(await run(inner, signal));
+        return results;
+      case 'loop':
+        for (let left = 3; left > 0 && (left === 3 || (state + offset) % 3 > 0); left--)
+          results.push(await run(first, signal));
+        return results;
+      case 'branch':
+        return run(parts[(state + offset) % parts.length]!, signal);
+      case 'background':
+        run(first, signal).catch(() => {});
+        return run(second, signal);
+      case 'try':
+        try {
+          return await run(first, signal);
+        } catch {
+          return await run(second, signal);
+        } finally {
+          if (third !== undefined) await run(third, signal);
+        }
+      case 'race': {
+        const losers = new AbortController();
+        try {
+          return await Promise.race(parts.map((inner) => run(inner, losers.signal)));
+        } finally {
+          if (third === undefined) losers.abort(new Error('lost'));
+        }
+      }
+      case 'allSettled':
+        return (await Promise.allSettled(parts.map((inner) => run(inner, signal)))).map(
+          ({ status }) => status,
+        );
+      default:
+        return Promise[kind as 'all'](parts.map((inner) => run(inner, signal)));
+    }
+  };
+  const result = await run(program).catch(({ message }) => message);
+  trace.push({ label: 'end', state });
+  return [state, JSON.stringify(result)];
+}
+
+/** Returns how a program uses the methods of a durable function. */
+export function performerOf(
+  steps: Steps,
+  attempt: (call: Observation, context: never) => Promise<unknown>,
+): Perform {
+  return ({ kind, name, size, type, id, added }, call, signal) => {
+    const options = { id, added, signal };
+    if (kind === 'sleep') return steps.sleep(name, size * 400, options);
+    if (kind === 'receive')
+      return steps.receive(name, { ...options, type, timeoutMs: size < 3 ? size * 700 : undefined });
+    const note = { type: 'note', label: call.label, from: steps.self.id };
+    if (kind === 'send') return steps.send(name, steps.actorOf('sink', '1'), note, { id, added });
+    return steps.step(name, (context) => attempt(call, context as never), {
+      ...options,
+      attemptsMax: 1 + (size % 2),
+      backOffMs: 300,
+    });
+  };
+}
+
+/** Runs a program without faults, with the results in the order of a trace. Returns its own trace and output. */
+export async function model(
+  program: Program,
+  results: readonly Observation[],
+): Promise<{ trace: Observation[]; output: unknown }> {
+  const pending = new Map<string, { resolve(value: unknown): void; reject(error: unknown): void }>();
+  const trace: Observation[] = [];
+  let output: unknown;
+  const perform: Perform = (_, { label }, signal) =>
+    new Promise((resolve, reject) => {
+      pending.set(label, { resolve, reject });
+      if (label.startsWith('send')) return;
+      if (signal?.aborted) reject(signal.reason);
+      signal?.addEventListener('abort', () => reject(signal.reason));
+    });
+  void interpret(program, perform, trace).then((value) => {
+    output = value;
+  });
+  let wasCancellation = false;
+  for (const { label, result } of results) {
+    if (result === undefined || result.value === 'lost') continue;
+    // A cancellation rejects all pending calls at once.
+    if (!(wasCancellation && isCancellation(result))) await new Promise(setImmediate);
+    wasCancellation = isCancellation(result);
+    if (result.isError) pending.get(label)?.reject(new Error(result.value as string));
+    else pending.get(label)?.resolve(result.value);
+  }
+  await new Promise(setImmediate);
+  return { trace, output };
+}
