@@ -44,7 +44,7 @@ describe('close()', () => {
       'Client',
       'Chatroom',
       'LeaderStage',
-      'ThreadHost',
+      'SimulatedHost',
     ]);
     expect([...hasCloseByName].filter(([, hasClose]) => !hasClose)).to.deep.equal([]);
   });

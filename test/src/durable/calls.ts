@@ -174,7 +174,7 @@ export function defineCalls({ harness, newPath }: ModeSuite): void {
       ledger.getSnapshot(options),
       ledger.waitFor(() => true, options),
       ledger.output(options),
-      ledger.stop(options),
+      ledger.delete(options),
       harness().system.start('ledger', { id: 'never started', ...options }),
     ];
     expect(await Promise.all(calls.map(codeOf))).to.deep.equal(calls.map(() => 'SYNOD_GIVEN_UP'));

@@ -53,7 +53,7 @@ describe('startActor', () => {
         await t.run(t.starter.send({ type: 'start', id, input: 'second' }));
         await t.run(t.starter.send({ type: 'greet', id }));
       }
-      await t.run(t.starter.stop());
+      await t.run(t.starter.delete());
       for (const id of ['x', 'y'])
         expect(await t.log(id)).to.deep.equal(['first', 'after', 'after', 'hello']);
     });
@@ -63,7 +63,7 @@ describe('startActor', () => {
     await t.run(t.starter.send({ type: 'startInAssign', id: 'x' }));
     await t.run(t.starter.send({ type: 'startInPromise', id: 'y' }));
     expect([await t.log('x'), await t.log('y')]).to.deep.equal([['assign'], ['promise']]);
-    await t.run(t.system.get('bank', 'x').stop());
+    await t.run(t.system.get('bank', 'x').delete());
     await t.restart();
     expect((await t.world.until(t.starter.getSnapshot())).context.bank?.id).to.equal('x');
     expect(await t.log('x')).to.equal('SYNOD_NO_SUCH_ACTOR');
@@ -133,7 +133,7 @@ describe('fromRequest', () => {
   it('ignores the reply to an earlier entry of the state, and to an earlier actor with the same id', async () => {
     await using t = await open();
     await t.request({ type: 'hold', value: 'earlier actor' });
-    await t.run(t.customer.stop());
+    await t.run(t.customer.delete());
     await t.run(t.system.start('customer', { id: 'c' }));
     await t.request({ type: 'hold', value: 'earlier entry' });
     await t.request({ type: 'hold', value: 'current' });
@@ -171,7 +171,7 @@ describe('fromRequest', () => {
     await using t = await open(SUPERVISED);
     await t.request({ type: 'hold', value: 1 });
     await t.run(t.customer.send({ type: 'throw' }));
-    await t.run(t.bank.stop());
+    await t.run(t.bank.delete());
     expect(await t.results()).to.deep.equal(['SYNOD_ACTOR_ENDED']);
   });
 });
@@ -181,7 +181,7 @@ describe('fromRequest and fromOutput', () => {
   const ENDS: readonly [string, (scene: Scene) => Promise<unknown>, string, unknown][] = [
     ['finishes', ({ bank }) => bank.send({ type: 'close' }), 'SYNOD_ACTOR_ENDED', [1]],
     ['fails', ({ bank }) => bank.send({ type: 'echoAndThrow' }), 'SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_FAILED'],
-    ['is stopped', ({ bank }) => bank.stop(), 'SYNOD_ACTOR_ENDED', 'SYNOD_ACTOR_ENDED'],
+    ['is stopped', ({ bank }) => bank.delete(), 'SYNOD_ACTOR_ENDED', 'SYNOD_ACTOR_ENDED'],
   ];
 
   for (const [what, end, ofRequest, ofOutput] of ENDS)
@@ -212,10 +212,10 @@ describe('fromRequest and fromOutput', () => {
     await t.world.pass(500);
     await t.run(customer('left').send({ type: 'cancel' }));
     await t.run(customer('failed').send({ type: 'throw' }));
-    await t.run(customer('stopped').stop());
+    await t.run(customer('stopped').delete());
     // Each waiting invocation has a watch and a link. Those of a failed actor remain, because it can be retried.
     expect(t.watchers()).to.equal(6);
-    await t.run(customer('failed').stop());
+    await t.run(customer('failed').delete());
     expect(t.watchers()).to.equal(4);
     await t.restart();
     await t.run(t.bank.send({ type: 'close' }));

@@ -17,7 +17,7 @@ describe('operating an in-memory actor system', () => {
     for (const id of ['a', 'b', 'c']) await world.until(system.start('list', { id }));
     await world.until(system.start('workflow', { id: 'w' }));
     await world.until(rejectionOf(system.get('list', 'b').ask({ type: 'throw' })));
-    await world.until(system.get('list', 'c').stop());
+    await world.until(system.get('list', 'c').delete());
     await world.pass(100);
     expect(await world.until(idsOf(system.list()))).to.deep.equal(['a', 'b', 'w']);
     expect(await world.until(idsOf(system.list({ status: 'error' })))).to.deep.equal(['b']);

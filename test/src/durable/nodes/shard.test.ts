@@ -114,7 +114,7 @@ describe('ShardSession', () => {
     await using world = await ShardWorld.start();
     const actor = await world.until(world.system.start('list', { id: 'a' }));
     await world.until(Promise.all(Array.from({ length: 100 }, () => actor.ask({ type: 'act' }))));
-    await world.until(actor.stop());
+    await world.until(actor.delete());
     await world.pass(100);
     expect(['reply', 'mailbox', 'actor', 'due'].map((table) => world.recordsIn(table))).to.deep.equal([
       0, 0, 0, 0,
@@ -146,7 +146,7 @@ describe('Shard', () => {
       start(),
       actor.send({ type: 'act' }),
       actor.send(add(1)),
-      actor.stop(),
+      actor.delete(),
       start(),
       actor.send(add(2)),
     ];

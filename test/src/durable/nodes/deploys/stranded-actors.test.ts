@@ -91,7 +91,7 @@ describe('a stranded actor', () => {
     const teller = await world.until(world.system.start('teller', { id: 't' }));
     for (const type of ['pay', 'watch']) await world.until(teller.ask({ type, to }));
     await world.pass(EVICTED_MS);
-    await world.until(Promise.all([to.stop(), world.system.start('account', { id: '0' })]));
+    await world.until(Promise.all([to.delete(), world.system.start('account', { id: '0' })]));
     expect((await world.contextOf('0')).items).to.deep.equal([]);
     await world.pass(1000);
     expect([(await world.contextOf('t', 'teller')).ended, world.deadLetters]).to.deep.equal([

@@ -41,7 +41,7 @@ describe('an actor whose snapshot has a damaged record', () => {
       expect((await world.until(intact!.getSnapshot())).context.items).to.deep.equal(ITEMS);
       expect(recordsOf('damaged')).to.deep.equal(remaining);
 
-      await world.until(damaged!.stop());
+      await world.until(damaged!.delete());
       await world.pass(100);
       expect(recordsOf('damaged')).to.deep.equal([]);
       expect(recordsOf('intact')).to.have.length(ITEMS.length);

@@ -207,7 +207,7 @@ describe('children that XState no longer tracks', () => {
     await world.pass(EVICTED_MS);
     expect(world.inputs()).to.deep.equal(['child', 'spawned']);
     expect(world.calls[1]!.signal.aborted).to.equal(false);
-    await world.drive(parent.stop());
+    await world.drive(parent.delete());
     expect(world.calls[1]!.signal.aborted).to.equal(true);
   });
 });
@@ -292,7 +292,7 @@ describe('concurrencyMax in an actor system', () => {
       const holder = await world.start('limited', 'a');
       await world.start('limited', 'b');
       if (how === 'back-off') world.calls[0]!.reject(new Error('down'));
-      else await world.drive(how === 'stop' ? holder.stop() : holder.send({ type: how }));
+      else await world.drive(how === 'stop' ? holder.delete() : holder.send({ type: how }));
       await world.pass();
       expect(world.inputs()).to.deep.equal(['a', 'b']);
       expect(world.calls[0]!.signal.aborted).to.equal(how !== 'back-off');

@@ -130,7 +130,7 @@ describe('a shard whose journal loads records on demand', () => {
     await world.deploy(releaseOf({ state: 'active' }));
     for (const item of ['a', 'b']) await world.until(teller.ask({ type: 'pay', to: account, item }));
     await world.pass(3 * IDLE_MS);
-    await world.until(account.stop());
+    await world.until(account.delete());
     await world.pass(1000);
     expect(world.deadLetters).to.deep.equal(['credit stopped', 'credit stopped']);
   });
