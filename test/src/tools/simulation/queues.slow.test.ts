@@ -19,7 +19,7 @@ describe('the simulation of queues', () => {
     it(`violates no invariant with seed ${seed}`, () => run(seed));
 
   it('finds the planted bug: a queue ignores the time of arrival', async () => {
-    const semaphore = await prototypeOf<Semaphore<{ sinceMs: number }>>('api/retry/semaphore', 'Semaphore');
+    const semaphore = await prototypeOf<Semaphore<{ sinceMs: number }>>('logic/retry/semaphore', 'Semaphore');
     const { enqueue } = semaphore;
     const plant = () =>
       patch(semaphore, {
