@@ -55,6 +55,8 @@ export const actions = {
    */
   answerSurvey({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'survey');
+    // A deposed leader that has not noticed it would otherwise restart the survey of its successor each time.
+    if (compareBallots(event.ballot, context.highestSeen) < 0) return [];
     const { surveyed, reached } = context;
     const followers =
       surveyed !== undefined && compareBallots(surveyed, event.ballot) === 0 ? [...reached] : [];

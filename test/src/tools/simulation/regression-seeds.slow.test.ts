@@ -23,6 +23,8 @@ const REGRESSIONS: readonly (readonly [protocol: SimulatedProtocolName, seed: nu
   ['raft', 700215, 'a simulated store write had so many parts that a repair seemed to hang'],
   ['eventual', 700468, 'a short timeout dropped a neighbour whose hello was slightly late'],
   ['paxos-commit', 700077, 'a new client never left a first node that was down'],
+  ['paxos-commit', 800901, 'the surveys of a deposed leader kept its successor from handing over'],
+  ['paxos-commit', 800512, 'the check of a bare majority wrote a key that a group had locked'],
   ['paxos', 500148, 'a restarted replica took the reply to an earlier probe for a lost request'],
   ['paxos-commit', 324, 'the cluster never settled after a follower missed the last mark'],
   [

@@ -23,6 +23,8 @@ const NODES_MAX = 6;
 const VOTE_DELAY_MS_MAX = 300;
 /** The share of the operators whose delays exceed `voteTimeoutMs` half of the time, whatever its value. */
 const OVERDUE_VOTES_SHARE = 0.4;
+/** A register that no workload uses. */
+const UNCONTENDED_KEY = 'uncontended';
 /** Within this time after the last call, nodes have written everything to disk and released it. */
 const IDLE_MS = 1200;
 /**
@@ -287,9 +289,11 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
     const isServed = () =>
       attempts.slice(earlier).some(({ writes, outcome }) => writes.length > 0 && outcome === expected);
     const workload = this.#workloadOf(await cluster.client(), PATIENT);
+    // While a follower is missing, a group can keep its locks, and a write that waits for them gets no outcome.
+    const key = expected === 'committed' ? this.#keys.registers[0]! : UNCONTENDED_KEY;
     const write = async () => {
       let ending: Ending | undefined;
-      while (ending !== 'ok' && !isServed()) ending = await workload.writeRegister(this.#keys.registers[0]!);
+      while (ending !== 'ok' && !isServed()) ending = await workload.writeRegister(key);
     };
     this.#work.push(this.violations.watch(write()));
     await until(this.host.clock, () => isFull() || isServed());
