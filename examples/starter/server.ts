@@ -17,7 +17,7 @@ const system =
 
 const app = new Hono();
 app.put('/orders/:id', async (c) => {
-  const input = await c.req.json();
+  const input = await c.req.json<{ item: string }>();
   const order = await system.start('order', { id: c.req.param('id'), input });
   return c.text(`${(await order.getSnapshot()).value}\n`);
 });
