@@ -22,7 +22,7 @@ import { ACTORS } from '../programs/replicated.ts';
 type Pieces<Piece> = AsyncIterable<Piece> | Iterable<Piece>;
 
 /** The log position at which a cluster starts if it is restored from the backup of a durable system. */
-const FIRST_POSITION = 1;
+export const FIRST_POSITION = 1;
 const REPLICATED: Layout = { shards: 1, run: 1 };
 /** Records that no header refers to are deleted, so generation 0 cannot be filled before the header exists. */
 const GENERATION = 1;
