@@ -20,7 +20,12 @@ export type Progress = { id: string; chunks: UIMessageChunk[]; calls: number; ap
 const COMMON_WORD = /^(an?|and|are|for|in|is|not?|of|the|to)$/i;
 
 /** The only kind of error whose message the model and the page see. */
-class Notice extends Error {}
+class Notice extends Error {
+  /** The SDK sends the model this form of a tool's error. */
+  override toString(): string {
+    return this.message;
+  }
+}
 
 /** Returns the means to write one answer. Each must be used between the steps of the function. */
 export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: string) {
@@ -116,7 +121,7 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
     /** Returns the `execute` function of a tool. With `approvalMs`, it first waits that long for a {@link Decision}. */
     execute<In>(name: string, run: (input: In, step: StepContext) => unknown, given?: ToolOptions) {
       const { approvalMs, ...options } = given ?? {};
-      return async (input: In, { toolCallId: id }: ToolExecutionOptions): Promise<ai.JSONValue> => {
+      return async (input: In, { toolCallId: id }: ToolExecutionOptions<unknown>): Promise<ai.JSONValue> => {
         let outcome = 'The tool was not run.';
         try {
           if (approvalMs !== undefined) await approve(id, approvalMs);
@@ -131,7 +136,7 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
     },
 
     /** Publishes the result of `streamText` as the function's state. Resolves with the message, and why it is incomplete. */
-    async publish(result: Pick<StreamTextResult<never, never>, 'toUIMessageStream'>) {
+    async publish(result: Pick<StreamTextResult<never, never, never>, 'toUIMessageStream'>) {
       let [messages, shown] = [[] as UIMessage[], 'nothing'];
       const onError = (error: unknown): string => {
         // The SDK passes an error again as a string or with the text that was returned, and takes a stop for one.

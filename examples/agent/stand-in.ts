@@ -1,6 +1,6 @@
 // Stands in for the model and the shop, so that the example runs without a key.
 import { simulateReadableStream } from 'ai';
-import { MockLanguageModelV3 } from 'ai/test';
+import { MockLanguageModelV4 } from 'ai/test';
 import type { Model } from './ai-sdk.ts';
 import type { Shop } from './answer.ts';
 
@@ -34,7 +34,7 @@ function partsFor({ prompt }: Parameters<Model['doStream']>[0]) {
 
 /** @param wordMs The pause between words, or null for none. */
 export function scriptedModel(wordMs: number | null): Model {
-  return new MockLanguageModelV3({
+  return new MockLanguageModelV4({
     doStream: async (options) => ({
       stream: simulateReadableStream<ReturnType<typeof partsFor>[number]>({
         chunks: partsFor(options),

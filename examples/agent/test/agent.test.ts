@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { APICallError, type UIMessage } from 'ai';
-import { MockLanguageModelV3 } from 'ai/test';
+import { MockLanguageModelV4 } from 'ai/test';
 import { createTestSystem, type TestSystem, testCrashes, testRaces } from 'synod/testing';
 import type { Model } from '../ai-sdk.ts';
 import * as machines from '../machines.ts';
@@ -107,7 +107,7 @@ test('a stop keeps the text so far, and the conversation continues', async () =>
     controller.enqueue({ type: 'text-delta', id: 'text', delta: 'Perhaps' });
   };
   await using system = await createTestSystem(
-    options(new MockLanguageModelV3({ doStream: async () => ({ stream: new ReadableStream({ start }) }) })),
+    options(new MockLanguageModelV4({ doStream: async () => ({ stream: new ReadableStream({ start }) }) })),
   );
   for (const text of ['Hello', 'Anyone?']) await (await say(system, text)).cancel();
   const history = await historyOf(system);
@@ -121,7 +121,7 @@ test('a model call is retried only if the provider says that this may help', asy
     Promise.reject(
       new APICallError({ message: 'refused', url: '', requestBodyValues: {}, statusCode: statuses.shift()! }),
     );
-  await using system = await createTestSystem(options(new MockLanguageModelV3({ doStream })));
+  await using system = await createTestSystem(options(new MockLanguageModelV4({ doStream })));
   await say(system, 'Hello');
   await system.advance(60_000);
   assert.deepEqual([(await historyOf(system))[1]!.metadata, statuses], [{ problem: 'failed' }, [503]]);
