@@ -65,6 +65,8 @@ export interface CoordinatorContext
   previousSessions: SessionTable | undefined;
   /** The participants that have responded since this coordinator started probing them. */
   reached: Set<string>;
+  /** The other nodes that have responded to a {@link Survey} since a majority last did. */
+  respondents: Set<string>;
   /** How many times the leader has probed the participants. */
   asked: number;
   /** The number of transactions that were waiting for participants at each of the most recent checks. */
@@ -150,6 +152,7 @@ export function newCoordinatorContext(input: CoordinatorInput): CoordinatorConte
     recovery: NOTHING_TO_RECOVER,
     previousSessions: undefined,
     reached: new Set(),
+    respondents: new Set(),
     asked: 0,
     waitingCounts: [],
     successor: undefined,

@@ -56,6 +56,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     firstLeaderMs: ({ context }: OnlyContext) =>
       Math.min(context.settings.electionTimeoutMs * 10, FIRST_LEADER_MS_MAX),
     scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5,
+    isolationMs: ({ context }: OnlyContext) => followers.isolationMs(context.settings),
     patienceMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs / (followers.WAITS_MAX + 1),
     tidyMs: ({ context }: OnlyContext) => context.settings.tidyMs,
   },
@@ -158,6 +159,17 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
                     },
                   },
                 },
+                /** An isolated leader steps down, so that its clients move to a leader that can commit. */
+                majority: {
+                  initial: 'awaited',
+                  states: {
+                    awaited: {
+                      entry: 'clearRespondents',
+                      always: { guard: 'hasHeardMajority', target: 'awaited', reenter: true },
+                      after: { isolationMs: '#coordinator.preempted.suspecting' },
+                    },
+                  },
+                },
                 clients: {
                   initial: 'waiting',
                   states: {
@@ -169,7 +181,10 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
               },
               always: { guard: 'hasReachedAll', target: 'complete' },
               on: {
-                reach: { guard: 'reachesAll', actions: 'noteSuccessor' },
+                reach: [
+                  { guard: 'reachesAll', actions: ['noteRespondent', 'noteSuccessor'] },
+                  { actions: 'noteRespondent' },
+                ],
                 // Probe again, because participants may have returned since the last probe.
                 beginGroups: { actions: ['beginGroups', 'askParticipants'] },
               },
@@ -182,6 +197,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
             complete: {
               entry: ['resumeGroups', 'beginGroups'],
               always: { guard: 'lackIds', target: '#coordinator.scouting' },
+              on: { done: { guard: 'isUnansweredValidation', target: 'missing', actions: 'noteDone' } },
               initial: 'free',
               states: {
                 free: { always: { guard: 'lacksRoom', target: 'full' } },

@@ -371,7 +371,10 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
   const idleContent = () => inTime(system.atRest(), 'the idle system to respond');
   await idleContent();
   if (majorities !== undefined) await checkEveryNodeCounts(majorities, injector, inTime);
-  if (system.exercise !== undefined) await inTime(system.exercise(), 'the fault-free checks to complete');
+  if (system.exercise !== undefined) {
+    const limitMs = protocol.recoveryMsMax + (system.exerciseOutageMsMax ?? 0);
+    await within(runner, system.exercise(), limitMs, 'the fault-free checks to complete');
+  }
   const before = await idleContent();
   if (system.checkIdle !== undefined) await inTime(system.checkIdle(), 'the idle check to complete');
   const recovered = () => inTime(system.recovered(), 'the restarted nodes to recover');

@@ -157,6 +157,8 @@ export interface System extends AsyncDisposable {
   checkEventually?(): Promise<void>;
   /** Runs operations that must always succeed in the absence of faults. */
   exercise?(): Promise<void>;
+  /** How long the outages that {@link exercise} itself causes may last, in addition to the recovery time limit. */
+  readonly exerciseOutageMsMax?: number | undefined;
   /**
    * Leaves the system idle for a while.
    * @throws Violation if a node does unnecessary work or retains unnecessary data.

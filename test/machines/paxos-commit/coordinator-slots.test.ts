@@ -33,7 +33,7 @@ function noOp(slot: number): Pvalue {
   return { ballot: EARLIER, slot, batch: NO_OP };
 }
 
-/** Lets time pass, and gets every proposal chosen. Returns the effects after `first`. */
+/** Lets time pass while a majority responds, and gets every proposal chosen. Returns the effects after `first`. */
 function settle(coordinator: CoordinatorDriver, first: readonly Effect[]): Effect[] {
   const effects = [...first];
   for (let index = 0, retries = 0; retries < 20; index++) {
@@ -43,6 +43,7 @@ function settle(coordinator: CoordinatorDriver, first: readonly Effect[]): Effec
     }
     if (index < effects.length - 1) continue;
     effects.push(...coordinator.role.pass(settings.retryMs));
+    coordinator.receive({ type: 'reach', followers: [] }, '1/coordinator');
     retries += 1;
   }
   return effects;

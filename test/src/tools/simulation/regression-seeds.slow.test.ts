@@ -25,6 +25,8 @@ const REGRESSIONS: readonly (readonly [protocol: SimulatedProtocolName, seed: nu
   ['paxos-commit', 700077, 'a new client never left a first node that was down'],
   ['paxos-commit', 800901, 'the surveys of a deposed leader kept its successor from handing over'],
   ['paxos-commit', 800512, 'the check of a bare majority wrote a key that a group had locked'],
+  ['paxos-commit', 900759, 'an isolated leader kept aborting the transactions of its clients'],
+  ['paxos-commit', 900778, 'the outage that a check caused counted against the time limit of all checks'],
   ['paxos', 500148, 'a restarted replica took the reply to an earlier probe for a lost request'],
   ['paxos-commit', 324, 'the cluster never settled after a follower missed the last mark'],
   [

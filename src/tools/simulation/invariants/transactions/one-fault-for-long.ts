@@ -10,6 +10,8 @@ import { Violation } from '../../violation.ts';
 const COMMIT_MS_MAX = 5000;
 /** The number of transactions submitted while a follower is down. */
 const ATTEMPTS = 6;
+/** How long a follower may stay down. With the default `voteTimeoutMs`, each attempt aborts within 1.5 s. */
+export const FOLLOWER_OUTAGE_MS_MAX = ATTEMPTS * 1500;
 /**
  * The total number of ballots that those transactions may use: one to detect the failure, and a few to elect
  * a leader.

@@ -5,6 +5,7 @@ import { TWO_PHASE_COMMIT_DEFAULTS } from '../../../../../machines/two-phase-com
 import type { TransactionClient } from '../../../../client/transactions/transaction-client.ts';
 import { drawSettings } from '../../draw-settings.ts';
 import { addOverSlowLinks } from '../../invariants/transactions/newcomers-come-in.ts';
+import { FOLLOWER_OUTAGE_MS_MAX } from '../../invariants/transactions/one-fault-for-long.ts';
 import type { Majorities, System, SystemOptions } from '../../system.ts';
 import { difference, Violation } from '../../violation.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, until } from '../experiment-defaults.ts';
@@ -104,6 +105,10 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
       ...(this.#restores && { restores: this.#restores.count }),
       ...(this.options.faults.members === undefined ? {} : { added: this.#operator?.added ?? 0 }),
     };
+  }
+
+  get exerciseOutageMsMax(): number {
+    return this.world.invariants.exercise === undefined ? 0 : FOLLOWER_OUTAGE_MS_MAX;
   }
 
   get strikes() {
