@@ -56,14 +56,11 @@ function numbersOf(
   return transactions.map((_, index) => first + index).filter((number) => number >= session.below);
 }
 
-function sendOutcomes(
-  { session, from }: Received<Commit>,
-  outcomes: readonly Outcome[],
-  extraFields: Pick<Outcomes, 'isOver'> = {},
-): Effect[] {
+/** Responds for a session of an earlier leadership. The client must open another session, or it could only get aborts. */
+function sendOutcomes({ session, from }: Received<Commit>, outcomes: readonly Outcome[]): Effect[] {
   return outcomes.length === 0
     ? []
-    : [send<Outcomes>(from, { type: 'outcomes', session, outcomes, ...extraFields })];
+    : [send<Outcomes>(from, { type: 'outcomes', session, outcomes, isOver: true })];
 }
 
 /**
@@ -153,7 +150,7 @@ export const actions = {
       if (knowsAllGroups) return [[number, 'aborted', 'timeout']];
       return isInFlight ? [] : [[number, 'unknown']];
     });
-    return sendOutcomes(event, outcomes, { isOver: true });
+    return sendOutcomes(event, outcomes);
   },
 
   report({ context, event }: Arguments): Effect[] {

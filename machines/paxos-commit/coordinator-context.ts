@@ -20,7 +20,7 @@ import { GroupJournal } from '../two-phase-commit/journal.ts';
 import type { CoordinatorMessage } from '../two-phase-commit/messages.ts';
 import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 import type { IdRange } from './ids.ts';
-import type { HandOver, Outranked, Overdue, Reach, Survey } from './messages.ts';
+import type { HandOver, HeartbeatReply, Outranked, Overdue, Reach, Survey } from './messages.ts';
 import type { PaxosCommitSettings } from './settings.ts';
 import { SlottedGroups } from './slotted-groups.ts';
 import type { RecoveredGroup } from './vote.ts';
@@ -65,7 +65,7 @@ export interface CoordinatorContext
   previousSessions: SessionTable | undefined;
   /** The participants that have responded since this coordinator started probing them. */
   reached: Set<string>;
-  /** The other nodes that have responded to a {@link Survey} since a majority last did. */
+  /** The other nodes that have responded to a heartbeat since a majority last did. */
   respondents: Set<string>;
   /** How many times the leader has probed the participants. */
   asked: number;
@@ -73,7 +73,7 @@ export interface CoordinatorContext
   waitingCounts: readonly number[];
   /** The ballot of the latest {@link Survey}. */
   surveyed: Ballot | undefined;
-  /** Another coordinator that can reach all participants while this one cannot. */
+  /** Another coordinator that can reach a participant that this one cannot. */
   successor: Address | undefined;
 }
 
@@ -114,6 +114,7 @@ export type CoordinatorEvent =
       | CoordinatorRequest
       | CoordinatorMessage
       | Heartbeat
+      | HeartbeatReply
       | Objection
       | Canvass
       | CanvassReply

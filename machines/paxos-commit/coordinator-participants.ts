@@ -3,26 +3,16 @@ import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { compareBallots } from '../paxos/ballot.ts';
 import { others } from '../paxos/leader/elections.ts';
-import { majorityOf } from '../replication/sessions/batch.ts';
 import type { StatusRequest } from '../two-phase-commit/client-messages.ts';
 import { abortWaiting } from '../two-phase-commit/coordinator/groups.ts';
 import type { Arguments, CoordinatorContext, OnlyContext } from './coordinator-context.ts';
 import type { HandOver, Reach, Survey } from './messages.ts';
-import type { PaxosCommitSettings } from './settings.ts';
 
 /**
  * After this many probes without a response from every participant, the leader asks the other nodes whether
  * they can reach all participants.
  */
 const PROBES_BEFORE_SURVEY = 3;
-
-/** A leader counts as isolated only if this many surveys in a row have had no response from a majority. */
-const UNANSWERED_SURVEYS_MAX = 5;
-
-/** Returns how long a leader that lacks a participant remains the leader without a response from a majority. */
-export function isolationMs({ retryMs, electionTimeoutMs }: PaxosCommitSettings): number {
-  return (PROBES_BEFORE_SURVEY + UNANSWERED_SURVEYS_MAX) * retryMs + electionTimeoutMs;
-}
 
 /** A transaction that is waiting for participants is aborted after this many checks, or one more. */
 export const WAITS_MAX = 3;
@@ -32,8 +22,8 @@ export const WAITS_MAX = 3;
  *
  * Every participant votes on every group. A leader therefore starts groups only after all participants have
  * responded to it, and aborts transactions that have waited too long. If another node can reach all
- * participants, the leader hands over to that node. Otherwise it remains the leader as long as a majority
- * responds to its surveys, because no other node could do better.
+ * participants, the leader hands over to that node. Otherwise it remains the leader, because no other node
+ * could do better.
  */
 export const actions = {
   pauseGroups({ context }: OnlyContext): void {
@@ -57,15 +47,6 @@ export const actions = {
   noteReached({ context, event }: Arguments): void {
     assertEvent(event, 'participantStatus');
     context.reached.add(nodeOf(event.from));
-  },
-
-  noteRespondent({ context, event }: Arguments): void {
-    assertEvent(event, 'reach');
-    context.respondents.add(nodeOf(event.from));
-  },
-
-  clearRespondents({ context }: OnlyContext): void {
-    context.respondents = new Set();
   },
 
   /**
@@ -104,7 +85,7 @@ export const actions = {
   },
 
   /**
-   * Remembers a node that can reach all participants. The leader hands over only after one more probe,
+   * Remembers a better connected node. The leader hands over only after one more probe,
    * because a participant that has just returned may have responded to the other node first.
    */
   noteSuccessor({ context, event }: Arguments): void {
@@ -125,16 +106,15 @@ export const actions = {
 export const guards = {
   hasReachedAll: ({ context: { participants, reached } }: OnlyContext) =>
     participants.every((node) => reached.has(node)),
-  reachesAll: ({ context: { participants }, event }: Arguments) =>
-    event.type === 'reach' && participants.every((node) => event.followers.includes(node)),
-  hasHeardMajority: ({ context: { nodes, respondents } }: OnlyContext) =>
-    respondents.size >= Math.max(1, majorityOf(nodes.length) - 1),
-  /** True if no participant has responded to read-only transactions, whose votes no acceptor sees. */
-  isUnansweredValidation: ({ event }: Arguments) =>
-    event.type === 'done' &&
-    typeof event.output !== 'number' &&
-    'outcomes' in event.output &&
-    event.output.outcomes.some((outcome) => outcome[1] === 'aborted' && outcome[2] === 'timeout'),
+  /**
+   * True if the sender reaches all participants. A node that does also reaches every leader that is a participant, but may be
+   * cut off from the one node that is not. So that node also hands over to a sender that reaches any participant that it lacks.
+   */
+  reachesMore: ({ context: { node, participants, reached }, event }: Arguments) => {
+    if (event.type !== 'reach') return false;
+    if (participants.every((other) => event.followers.includes(other))) return true;
+    return !participants.includes(node) && event.followers.some((other) => !reached.has(other));
+  },
   hasSuccessor: ({ context }: OnlyContext) => context.successor !== undefined,
   /** True if no other node has become leader since the handover message was sent. */
   isSuccessor: ({ context, event }: Arguments) =>

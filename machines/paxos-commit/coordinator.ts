@@ -15,8 +15,10 @@ import {
 } from './coordinator-context.ts';
 import * as groups from './coordinator-groups.ts';
 import * as followers from './coordinator-participants.ts';
+import * as quorum from './coordinator-quorum.ts';
 import * as ballots from './coordinator-recovery.ts';
 import * as slots from './coordinator-slots.ts';
+import { quorumMs, scoutingMs } from './settings.ts';
 
 /** Limits how long a new cluster waits for its first node, which may have crashed before its first ballot. */
 const FIRST_LEADER_MS_MAX = 2500;
@@ -34,6 +36,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     ...groups.guards,
     ...clients.guards,
     ...followers.guards,
+    ...quorum.guards,
     ...slots.guards,
     ...checks,
   },
@@ -43,6 +46,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     ...groups.actions,
     ...clients.actions,
     ...followers.actions,
+    ...quorum.actions,
     ...slots.actions,
     beginGroups: plain.beginGroups,
   },
@@ -55,8 +59,8 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     voteTimeoutMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs,
     firstLeaderMs: ({ context }: OnlyContext) =>
       Math.min(context.settings.electionTimeoutMs * 10, FIRST_LEADER_MS_MAX),
-    scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5,
-    isolationMs: ({ context }: OnlyContext) => followers.isolationMs(context.settings),
+    scoutingMs: ({ context }: OnlyContext) => scoutingMs(context.settings),
+    quorumMs: ({ context }: OnlyContext) => quorumMs(context.settings),
     patienceMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs / (followers.WAITS_MAX + 1),
     tidyMs: ({ context }: OnlyContext) => context.settings.tidyMs,
   },
@@ -71,6 +75,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
       entry: 'stepDown',
       on: {
         ...electionStates.preempted.on,
+        heartbeat: { ...electionStates.preempted.on.heartbeat, actions: ['followLeader', 'answerHeartbeat'] },
         handOver: { guard: 'isSuccessor', target: 'scouting' },
         open: { actions: 'redirect' },
         commit: { guard: 'isCommit', actions: 'redirect' },
@@ -95,6 +100,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
       type: 'parallel',
       states: {
         heartbeats: sendingHeartbeats,
+        quorum: quorum.checkingQuorum,
         acceptors: {
           initial: 'accepting',
           states: {
@@ -133,6 +139,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
       entry: 'becomeLeader',
       states: {
         heartbeats: sendingHeartbeats,
+        quorum: quorum.checkingQuorum,
         followers: {
           initial: 'missing',
           states: {
@@ -159,17 +166,6 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
                     },
                   },
                 },
-                /** An isolated leader steps down, so that its clients move to a leader that can commit. */
-                majority: {
-                  initial: 'awaited',
-                  states: {
-                    awaited: {
-                      entry: 'clearRespondents',
-                      always: { guard: 'hasHeardMajority', target: 'awaited', reenter: true },
-                      after: { isolationMs: '#coordinator.preempted.suspecting' },
-                    },
-                  },
-                },
                 clients: {
                   initial: 'waiting',
                   states: {
@@ -181,10 +177,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
               },
               always: { guard: 'hasReachedAll', target: 'complete' },
               on: {
-                reach: [
-                  { guard: 'reachesAll', actions: ['noteRespondent', 'noteSuccessor'] },
-                  { actions: 'noteRespondent' },
-                ],
+                reach: { guard: 'reachesMore', actions: 'noteSuccessor' },
                 // Probe again, because participants may have returned since the last probe.
                 beginGroups: { actions: ['beginGroups', 'askParticipants'] },
               },
@@ -197,7 +190,6 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
             complete: {
               entry: ['resumeGroups', 'beginGroups'],
               always: { guard: 'lackIds', target: '#coordinator.scouting' },
-              on: { done: { guard: 'isUnansweredValidation', target: 'missing', actions: 'noteDone' } },
               initial: 'free',
               states: {
                 free: { always: { guard: 'lacksRoom', target: 'full' } },

@@ -10,6 +10,8 @@ export type Redirect = { readonly type: 'redirect'; readonly leader: string | un
 
 // Messages between coordinators.
 
+/** Confirms that the sender follows the receiver. */
+export type HeartbeatReply = { readonly type: 'heartbeatReply' };
 /** Asks which participants the receiver can reach. The leader of `ballot` sends this message. */
 export type Survey = { readonly type: 'survey'; readonly ballot: Ballot };
 /**

@@ -20,7 +20,7 @@ import type { CoordinatorInput } from './coordinator-context.ts';
 import { groupCoordinatorAmong } from './group-coordinator.ts';
 import { groupParticipantAmong } from './group-participant.ts';
 import { participantAmong } from './participant.ts';
-import { PAXOS_COMMIT_DEFAULTS, type PaxosCommitSettings } from './settings.ts';
+import { PAXOS_COMMIT_DEFAULTS, type PaxosCommitSettings, quorumMs } from './settings.ts';
 import { HANDED_OUT_MAX } from './slotted-groups.ts';
 
 /**
@@ -108,7 +108,7 @@ export const program: LoadProgram = (
     participant: participantAmong(nodes),
     follower: groupParticipantAmong(nodes),
   };
-  const keepAlives = canIdle(settings) && { keepAlives: ['heartbeat'] };
+  const keepAlives = canIdle(settings) && { keepAlives: ['heartbeat', 'heartbeatReply'] };
   if (node === first) return { roles, start, peerWatcher: 'coordinator', ...keepAlives };
   const journal = new GroupJournal(disk, node);
   const store = new VersionedStore(storeDisk);
@@ -119,10 +119,9 @@ export const program: LoadProgram = (
   return { roles, start: [...start, participant], peerWatcher: 'coordinator', ...keepAlives };
 };
 
-/** Returns whether a node that has sent only heartbeats for {@link IDLE_MS} has no open transaction or election. */
+/** Returns whether a node that has sent only keep-alives for {@link IDLE_MS} has no open transaction or election. */
 function canIdle(settings: PaxosCommitSettings): boolean {
   const { voteTimeoutMs, decisionTimeoutMs, retryMsMax, electionTimeoutMs, electionSpreadMs } = settings;
-  return (
-    Math.max(voteTimeoutMs, decisionTimeoutMs, retryMsMax, electionTimeoutMs + electionSpreadMs) < IDLE_MS
-  );
+  const electionMs = Math.max(electionTimeoutMs + electionSpreadMs, quorumMs(settings));
+  return Math.max(voteTimeoutMs, decisionTimeoutMs, retryMsMax, electionMs) < IDLE_MS;
 }

@@ -45,6 +45,16 @@ export const PAXOS_COMMIT_DEFAULTS: PaxosCommitSettings = {
   acceptedBytesMax,
 };
 
+/** Returns how long a new ballot may wait for the promises of a majority. */
+export function scoutingMs({ retryMs }: PaxosCommitSettings): number {
+  return 5 * retryMs;
+}
+
+/** Returns how long a leader continues without a response from a majority. It allows for any round trip that an election does. */
+export function quorumMs(settings: PaxosCommitSettings): number {
+  return settings.electionTimeoutMs + scoutingMs(settings);
+}
+
 /** Lower bound for `acceptedSlotsMax`: one recovery takes 32 slots, and new groups may use only half of the limit. */
 const ACCEPTED_SLOTS_LOWER_BOUND = 64;
 /** Upper bound for `groupTransactionsMax`, because transaction ids are reserved for whole groups. */

@@ -117,7 +117,7 @@ const VIEWS: Readonly<Record<string, ProtocolView>> = {
     transactionRoles: TRANSACTION_ROLES,
     recoveryStates: ['lostJournal', 'settling'],
     tones: { preempted: 'calm', preVote: 'busy', scouting: 'busy', active: 'lead' },
-    routine: ['heartbeat', 'collect', ...TRANSACTION_ROUTINE],
+    routine: ['heartbeat', 'heartbeatReply', 'collect', ...TRANSACTION_ROUTINE],
     facts: [{ label: 'ballot', path: ['highestSeen', 'round'] }],
     contents: [TRANSACTION_DATA],
   },

@@ -96,7 +96,7 @@ export class CoordinatorDriver {
     };
     const effects = this.receive(message, CLIENT);
     const isOver = sent(effects, 'outcomes').some(([, outcomes]) => 'isOver' in outcomes);
-    if (!isOver) return effects;
+    if (!isOver || !this.role.is('active')) return effects;
     this.#session = 0;
     this.#submitted = 0;
     return [...effects, ...this.commit(key)];

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
-import { isolationMs } from '../../../machines/paxos-commit/coordinator-participants.ts';
-import { PAXOS_COMMIT_DEFAULTS } from '../../../machines/paxos-commit/settings.ts';
+import { PAXOS_COMMIT_DEFAULTS, quorumMs } from '../../../machines/paxos-commit/settings.ts';
 import { receivers, sent, spawned } from '../role-driver.ts';
 import { CLIENT, CoordinatorDriver, outcomesIn } from './coordinator-driver.ts';
 
@@ -67,14 +66,14 @@ describe('a Paxos Commit leader with unreachable followers', () => {
     ).to.deep.equal([]);
   });
 
-  it('remains the leader while a majority responds to its surveys, and steps down afterwards', () => {
+  it('remains the leader while a majority responds to its heartbeats, and steps down afterwards', () => {
     const coordinator = withOneMissing();
-    const limitMs = isolationMs(PAXOS_COMMIT_DEFAULTS);
+    const limitMs = quorumMs(PAXOS_COMMIT_DEFAULTS);
     const open = () => coordinator.receive({ type: 'open', nonce: 'n' }, CLIENT);
     for (let round = 0; round < 3; round++) {
       coordinator.role.pass(limitMs - 1);
       expect(sent(open(), 'opened')).to.have.length(1);
-      coordinator.receive({ type: 'reach', followers: ['2'] }, '2/coordinator');
+      coordinator.receive({ type: 'heartbeatReply' }, '2/coordinator');
     }
     coordinator.role.pass(limitMs);
     expect(sent(open(), 'redirect')).to.deep.equal([[CLIENT, { type: 'redirect', leader: undefined }]]);

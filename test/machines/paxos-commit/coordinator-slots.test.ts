@@ -43,7 +43,7 @@ function settle(coordinator: CoordinatorDriver, first: readonly Effect[]): Effec
     }
     if (index < effects.length - 1) continue;
     effects.push(...coordinator.role.pass(settings.retryMs));
-    coordinator.receive({ type: 'reach', followers: [] }, '1/coordinator');
+    coordinator.receive({ type: 'heartbeatReply' }, '1/coordinator');
     retries += 1;
   }
   return effects;

@@ -37,7 +37,7 @@ export const ABORTS_ENDED_GROUPS = bug(
 );
 
 export const NEVER_HANDS_OVER = bug('a leader that cannot reach a follower never hands over', (program) =>
-  replaceGuard(program, 'coordinator', 'reachesAll', () => false),
+  replaceGuard(program, 'coordinator', 'reachesMore', () => false),
 );
 
 export const IGNORES_MISSING_FOLLOWER = bug('the leader starts groups while a follower is down', (program) =>
