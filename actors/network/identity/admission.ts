@@ -44,6 +44,8 @@ export interface Candidate extends MemberList {
   readonly damage: Error | undefined;
   /** The number of transactions in the node's journal. */
   readonly writes: number;
+  /** Whether the node starts as a copy unless more peers confirm that its folder is the latest. */
+  readonly needsConfirmation: boolean;
   readonly waitedMs: number;
   /** How long the node has listened without a handshake from a member of any cluster. */
   readonly quietMs: number;
@@ -99,7 +101,7 @@ export function admit(candidate: Candidate, peers: readonly PeerReport[]): Verdi
     );
   if (rejection !== undefined) return { kind: 'start', doubtsList: true };
   if (policy.acceptsLostData && candidate.damage === undefined) {
-    if (state === 'established') return { kind: 'start' };
+    if (state === 'established') return resumeWithLosses(candidate, peers);
     if (cluster.length > 0) return { kind: 'start', cluster: cluster[0]!.standing };
   }
   if (state === 'established') return resume(candidate, cluster, peers);
@@ -163,6 +165,16 @@ function clusterOf(
   // A restore creates a new cluster. Peers that already know this node are left over from an earlier restore
   // of the same backup.
   return peers.filter(({ standing }) => !isEstablished(name, standing));
+}
+
+/**
+ * Decides for a node with data whose policy accepts lost data. Each start as a copy costs its program a new identity, so
+ * the node briefly waits for peers that may be restarting together with it.
+ */
+function resumeWithLosses({ needsConfirmation, waitedMs }: Candidate, peers: readonly PeerReport[]): Verdict {
+  const silent = peers.filter(({ standing }) => standing === undefined);
+  if (!needsConfirmation || silent.length === 0 || waitedMs >= CHECK_MS_MAX) return { kind: 'start' };
+  return wait('checking', `it has no response yet from ${describePeers(silent)}`);
 }
 
 /** Decides for a node that has run in its cluster before. */

@@ -59,8 +59,10 @@ export class LocalMember {
   #record: MemberRecord;
   #state: Candidate['state'];
   #isAdmitted = false;
-  /** Whether the start marker or a peer has shown that the folder may be a copy. */
+  /** Whether the folder may be a copy, according to the start marker or the peers. */
   #isCopy: boolean;
+  /** The peers that remember the node's current life, and nothing that the folder lacks. */
+  readonly #confirming = new Set<string>();
 
   /** @throws CorruptFolderError, or a disk error. */
   constructor(options: LocalMemberOptions) {
@@ -79,6 +81,15 @@ export class LocalMember {
   get #startsAsCopy(): boolean {
     if (!this.#options.policy.acceptsLostData || this.#isAdmitted) return false;
     return this.#isCopy || this.writes <= (this.#record.runs.at(-1)?.writesBefore ?? 0);
+  }
+
+  /**
+   * Whether peers have shown that the disk was not rolled back, which no local check can. Each peer of the last run may be
+   * the only one that has later writes.
+   */
+  get #isConfirmed(): boolean {
+    if (this.#confirming.size === 0) return Object.keys(this.addresses).length === 1;
+    return (this.#record.lastStart?.peers ?? []).every((peer) => this.#confirming.has(peer));
   }
 
   get view(): ClusterView {
@@ -157,12 +168,14 @@ export class LocalMember {
       writes: this.writes,
     };
     const listedFirst = own.state === 'empty' ? undefined : (own.record.listed ?? listed);
-    return { ...own, name, listed, listedFirst, policy, joins, damage, waitedMs, quietMs };
+    const needsConfirmation = policy.acceptsLostData === true && !this.#startsAsCopy && !this.#isConfirmed;
+    return { ...own, name, listed, listedFirst, policy, joins, damage, needsConfirmation, waitedMs, quietMs };
   }
 
   /** Stores the node's identity and its new run. */
   begin({ cluster, endedLives, partners }: Extract<Verdict, { kind: 'start' }>): Admission {
     const { name, folder, listed, policy, memory, marker } = this.#options;
+    this.#isCopy ||= !this.#isConfirmed;
     // Replace the marker first. After a crash, the program must not find its last start unchanged in a new life.
     const starts = marker && {
       previous: this.#isCopy ? undefined : marker.previous,
@@ -178,10 +191,11 @@ export class LocalMember {
       ...(partners && { partners }),
     });
     const history = this.nextHistory(record, this.#startsAsCopy ? [] : endedLives);
+    const peers = this.#startsAsCopy ? [] : sortedNames([...this.#confirming]);
     this.#isAdmitted = true;
     this.#state = 'established';
     const knownLives = cluster?.knownLives;
-    const lastStart = starts && { id: starts.current, peers: [] };
+    const lastStart = starts && { id: starts.current, peers };
     this.#update({
       ...record,
       roster,
@@ -266,7 +280,11 @@ export class LocalMember {
     // The peer's mark belongs to a second process, and the peer rejects this one while that lasts.
     if (standing.connectedRun !== undefined && standing.connectedRun !== runs.at(-1)?.id) return;
     const reason = this.#lossKnownTo(peer, standing);
-    if (reason === undefined) return;
+    if (reason === undefined) {
+      const { remembered } = standing;
+      if (remembered !== undefined && lifeOf(remembered) === lifeOf(this.#record)) this.#confirming.add(peer);
+      return;
+    }
     // The peer would have rejected the last run if that had followed the rollback.
     if (!this.#isAdmitted && lastStart?.peers.includes(peer)) {
       this.#isCopy = true;

@@ -43,7 +43,7 @@ export interface MemberRecord extends ClusterView, History {
   readonly hasRejoined?: boolean;
   /** Set if a peer remembers a later state than the journal contains. */
   readonly outdated?: { readonly reason: string };
-  /** The id of the last run's start marker, and the peers that this run has accepted. Set if the policy accepts lost data. */
+  /** The id of the last run's start marker, and the peers that have confirmed that run or were accepted by it. Set if the policy accepts lost data. */
   readonly lastStart?: { readonly id: string; readonly peers: readonly string[] };
 }
 

@@ -185,7 +185,7 @@ describe('the peers of an eventual server', () => {
           await servers.start('a1', all);
           const { current } = servers.starts.get('a1')!;
           await servers.restart('a1', all);
-          expect(servers.starts.get('a1')!.previous).to.equal(current);
+          expect(servers.starts.get('a1')!.previous).to.equal(areUp ? current : undefined);
           if (!areUp) await servers.start(peers, all);
           servers.expectConnected(all);
         });
@@ -255,6 +255,7 @@ describe('the peers of an eventual server', () => {
 
 describe('an eventual server whose disk was rolled back with its start marker', () => {
   const ALL = 'a0 a1';
+  const THREE = 'a0 a1 a2';
   const STOPPED = /a1: the data folder of node 1 is an older copy.*Empty its data folder/;
   let servers: Servers;
 
@@ -282,40 +283,71 @@ describe('an eventual server whose disk was rolled back with its start marker', 
       servers.expectConnected(ALL);
     });
 
-    it(`stops if it later meets a peer that remembers later ${lost}`, async () => {
+    it(`starts as a copy while the peer that remembers later ${lost} is down`, async () => {
       await rollBackOver(lost);
       servers.stop('a0');
       await servers.start('a1', ALL);
+      expect(servers.starts.get('a1')!.previous).to.equal(undefined);
       await servers.start('a0', ALL);
-      expectStopped();
-    });
-
-    it(`does not start if it has run alone, and a running peer remembers later ${lost}`, async () => {
-      await rollBackOver(lost);
-      servers.stop('a0');
-      await servers.start('a1', ALL);
-      servers.stop('a1');
-      await servers.start('a0', ALL);
-      await servers.start('a1', ALL);
-      expectStopped();
+      servers.expectConnected(ALL);
     });
   }
 
-  it('runs only alone after it has stopped, even without its marker, until it is wiped', async () => {
-    await rollBackOver('runs');
+  it('starts as a copy if only one of its two peers confirms its folder', async () => {
+    servers = new Servers();
+    await servers.start(THREE);
+    servers.stop('a2');
+    const rollBack = servers.snapshot('a1');
+    await servers.restart('a1', THREE);
+    rollBack();
     servers.stop('a0');
-    await servers.start('a1', ALL);
-    await servers.start('a0', ALL);
+    await servers.start('a2 a1', THREE);
+    expect(servers.starts.get('a1')!.previous).to.equal(undefined);
+    await servers.start('a0', THREE);
+    servers.expectConnected(THREE);
+  });
+
+  /** Starts a1 on a snapshot that a2 confirms, because the snapshot predates a1's first meeting with a0. */
+  async function rollBackUnnoticed(): Promise<void> {
+    servers = new Servers();
+    await servers.start('a1 a2', THREE);
+    servers.stop('a2');
+    const rollBack = servers.snapshot('a1');
+    servers.write('a1');
+    await servers.start('a0', THREE);
+    rollBack();
+    servers.stop('a0');
+    await servers.start('a2 a1', THREE);
+    servers.stop('a2');
+  }
+
+  it('stops if it later meets a peer that the snapshot does not know, and that remembers later writes', async () => {
+    await rollBackUnnoticed();
+    await servers.start('a0', THREE);
+    expectStopped();
+  });
+
+  it('does not start again while such a peer runs', async () => {
+    await rollBackUnnoticed();
+    servers.stop('a1');
+    await servers.start('a0', THREE);
+    await servers.start('a1', THREE);
+    expectStopped();
+  });
+
+  it('runs only alone after it has stopped, even without its marker, until it is wiped', async () => {
+    await rollBackUnnoticed();
+    await servers.start('a0', THREE);
     expectStopped();
     servers.stop('a0');
     servers.markers.delete('a1');
-    await servers.restart('a1', ALL);
+    await servers.restart('a1', THREE);
     expect(servers.reports).to.deep.equal([]);
-    await servers.start('a0', ALL);
+    await servers.start('a0', THREE);
     expectStopped();
     servers.wipe('a1');
-    await servers.start('a1', ALL);
-    servers.expectConnected(ALL);
+    await servers.start('a1', THREE);
+    servers.expectConnected('a0 a1');
   });
 
   for (const step of ['marker', 'record', 'program'] as const) {
@@ -331,4 +363,34 @@ describe('an eventual server whose disk was rolled back with its start marker', 
       servers.expectConnected(ALL);
     });
   }
+});
+
+describe('an eventual server that restarts on its own folder', () => {
+  const ALL = 'a0 a1 a2';
+
+  /** Returns whether a restart of these hosts keeps the identity of each. */
+  async function keepsIdentities(servers: Servers, hosts: string, list = ALL): Promise<boolean[]> {
+    await servers.restart(hosts, list);
+    return hosts.split(' ').map((host) => servers.starts.get(host)!.previous !== undefined);
+  }
+
+  it('keeps its identity if all servers restart together', async () => {
+    const servers = new Servers();
+    await servers.start(ALL);
+    expect(await keepsIdentities(servers, ALL)).to.deep.equal([true, true, true]);
+  });
+
+  it('changes its identity only once for a peer that is gone', async () => {
+    const servers = new Servers();
+    await servers.start(ALL);
+    servers.stop('a2');
+    expect(await keepsIdentities(servers, 'a1')).to.deep.equal([false]);
+    expect(await keepsIdentities(servers, 'a1')).to.deep.equal([true]);
+  });
+
+  it('keeps its identity if it is the only server', async () => {
+    const servers = new Servers();
+    await servers.start('a0');
+    expect(await keepsIdentities(servers, 'a0', 'a0')).to.deep.equal([true]);
+  });
 });

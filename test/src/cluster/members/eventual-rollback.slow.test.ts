@@ -1,7 +1,5 @@
 import { cpSync, linkSync, renameSync, rmSync } from 'node:fs';
-import { expect } from 'chai';
-import { connectCluster, joinCluster } from 'synod';
-import { rejectionOf } from '../../../errors.ts';
+import { connectCluster } from 'synod';
 import { until } from '../../../until.ts';
 import { Processes } from './processes.ts';
 
@@ -48,25 +46,36 @@ describe('an eventual server whose disk snapshot was rolled back', () => {
     for (const node of [0, 1]) await untilHas(processes, node, 'first', 'second', 'third');
   });
 
-  it('stops when its peer returns, and converges after its folder is emptied', async () => {
+  it('converges if it accepts a write while its peer is down', async () => {
     await using processes = await Processes.start('eventual', 2);
     await rollBack(processes);
     await processes.end(1, 'SIGTERM');
     await processes.start(0);
     await put(processes, 0, 'third');
-    await using cluster = await connect(processes, 0);
     await processes.start(1);
-    await until(() => cluster.isUp(1) && !cluster.isUp(0));
-    await processes.end(0, 'SIGKILL');
+    for (const node of [0, 1]) await untilHas(processes, node, 'first', 'second', 'third');
+  });
+});
 
-    const dataDir = processes.path(0);
-    const error = await rejectionOf(
-      joinCluster({ protocol: 'eventual', node: 0, members: processes.members, dataDir }),
-    );
-    expect(error).to.have.property('code', 'SYNOD_OLD_COPY');
-    expect(error.message).to.contain('Empty its data folder');
-    rmSync(dataDir, { recursive: true });
+describe('an eventual server whose original folder is moved back after it has run on a copy', () => {
+  it('converges if it accepts a write while its peer is down', async () => {
+    await using processes = await Processes.start('eventual', 2);
+    const folder = processes.path(0);
+    const original = processes.path('original');
+    await put(processes, 0, 'first');
+    await untilHas(processes, 1, 'first');
+    await processes.end(0, 'SIGTERM');
+    renameSync(folder, original);
+    cpSync(original, folder, { recursive: true });
     await processes.start(0);
-    await untilHas(processes, 0, 'first', 'second');
+    await put(processes, 0, 'second');
+    await untilHas(processes, 1, 'second');
+    await Promise.all([0, 1].map((node) => processes.end(node, 'SIGTERM')));
+    rmSync(folder, { recursive: true });
+    renameSync(original, folder);
+    await processes.start(0);
+    await put(processes, 0, 'third');
+    await processes.start(1);
+    for (const node of [0, 1]) await untilHas(processes, node, 'first', 'second', 'third');
   });
 });
