@@ -1,3 +1,4 @@
+import type { ReadBasis } from './versions/key-floors.ts';
 import type { Session } from './versions/session.ts';
 import type { VectorClock } from './versions/vector-clock.ts';
 import type { Ranges } from './versions/write-set.ts';
@@ -77,17 +78,19 @@ export type Read = {
   readonly past: Ranges;
   readonly keys: readonly string[];
 };
-/**
- * The values in the order of the requested keys, with undefined for a missing key. The client merges
- * `session` into its own. If the response would be too large, it has only the values of the first keys, and
- * the client must request the rest again.
- */
-export type Values = {
-  readonly type: 'values';
-  readonly id: number;
+/** The client merges `session` into its own, and checks each value against its `KeyFloors` (key-floors.ts). */
+export interface ReadResults extends ReadBasis {
+  /** The values in the order of the requested keys, with undefined for a missing key. */
   readonly values: readonly unknown[];
+  /** The origin and the counter of each value's put. The counter is 0 for a missing key. */
+  readonly puts: readonly number[];
   readonly session: Session;
-};
+}
+/**
+ * If the response would be too large, it has only the values of the first keys, and the client must request the rest
+ * again.
+ */
+export type Values = { readonly type: 'values'; readonly id: number } & ReadResults;
 /** The server cannot serve the read yet, because it lacks writes that the session depends on. */
 export type Behind = { readonly type: 'behind'; readonly id: number };
 /** The server rejected an invalid read. */

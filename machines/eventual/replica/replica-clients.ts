@@ -221,10 +221,10 @@ function read({ context, event }: Arguments): Effect[] {
   assertEvent(event, 'read');
   const { from, id, keys, past } = event;
   // The client requests the rest.
-  const { values, session, isJournaled } = context.state.read(keys, past, context.settings.pieceBytesMax);
+  const { isJournaled, ...results } = context.state.read(keys, past, context.settings.pieceBytesMax);
   // After a crash, the server must still have what the session has read.
   const flush = isJournaled ? [] : persistRedo(context);
-  return [...flush, send<Values>(from, { type: 'values', id, values, session })];
+  return [...flush, send<Values>(from, { type: 'values', id, ...results })];
 }
 
 function handleMembers({ context, event }: Arguments): Effect[] {

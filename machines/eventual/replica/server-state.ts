@@ -2,6 +2,7 @@ import { estimateBytes } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
 import { WritePace } from '../../shared/write-pace.ts';
+import type { ReadResults } from '../client-messages.ts';
 import { skipContents } from '../encoding/operations.ts';
 import { RunReader, RunWriter } from '../encoding/run.ts';
 import { VarintReader } from '../encoding/varint.ts';
@@ -73,7 +74,7 @@ export class ServerState {
   #floor: VectorClock;
   /**
    * The part of the floor that may be concurrent with a stored put. Such a tombstone may have removed a put that would
-   * win, so a session that reads any value depends on it.
+   * win, so it may explain any value that a session reads.
    */
   #contested: VectorClock;
   /** What another server held when this one started without data, until {@link endCatchUp}. */
@@ -239,14 +240,15 @@ export class ServerState {
 
   /**
    * Reads keys for a session, until their values exceed `bytesMax`. Returns at least one value, and the session after
-   * the reads. `isJournaled` is false if the session depends on writes that {@link takeRedo} has not returned yet.
+   * the reads. `isJournaled` is false if the results depend on writes that {@link takeRedo} has not returned yet.
    */
   read(
     keys: readonly string[],
     before: Ranges,
     bytesMax: number,
-  ): { readonly values: readonly unknown[]; readonly session: Session; readonly isJournaled: boolean } {
+  ): ReadResults & { readonly isJournaled: boolean } {
     const values: unknown[] = [];
+    const puts: number[] = [];
     const past = new WriteSet(before);
     let order = NO_CLOCK;
     let bytes = 0;
@@ -255,14 +257,17 @@ export class ServerState {
       bytes += estimateBytes(shown.value);
       if (bytes > bytesMax && values.length > 0) break;
       values.push(shown.value);
+      puts.push(shown.put?.origin ?? 0, shown.put?.counter ?? 0);
       order = mergeClocks(order, shown.order);
       for (const { origin, counter } of shown.dependencies) past.add(origin, counter);
     }
-    // Any of the removed tombstones may be the reason why a key has no value.
-    past.addClock(values.includes(undefined) ? this.#floor : this.#contested);
     past.fillGaps(PAST_RANGES_MAX, this.applied);
+    const session = { order, past: past.ranges };
+    // Any of the removed tombstones may be the reason why a key has no value.
+    const floor = values.includes(undefined) ? this.#floor : this.#contested;
+    past.addClock(floor);
     const isJournaled = this.#unjournaled.isEmpty || this.#unjournaled.meet(past).isEmpty;
-    return { values, session: { order, past: past.ranges }, isJournaled };
+    return { values, puts, session, applied: this.applied.clock, floor, isJournaled };
   }
 
   /** Returns the journal records for runs of local writes. */

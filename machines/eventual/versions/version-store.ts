@@ -40,6 +40,8 @@ import type { WriteSet } from './write-set.ts';
 export interface Shown {
   /** Undefined for a missing key. */
   readonly value: unknown;
+  /** The put of that value. */
+  readonly put: Dot | undefined;
   /** Covers all versions of the key, and the writes that they are ordered after. */
   readonly order: VectorClock;
   readonly dependencies: readonly Dot[];
@@ -211,6 +213,7 @@ export class VersionStore {
     const visible = arbitrate(siblings);
     return {
       value: visible && valueIn(visible.bytes, visible.offsets),
+      put: visible,
       order: siblings.reduce((clock, sibling) => mergeClocks(clock, historyOf(sibling)), NO_CLOCK),
       dependencies: dependenciesOfRead(siblings, visible),
     };

@@ -8,7 +8,13 @@ import type {
   Read,
   Values,
 } from '../../../machines/eventual/client-messages.ts';
-import { mergeSessions, NEW_SESSION, type Session } from '../../../machines/eventual/versions/session.ts';
+import { KeyFloors } from '../../../machines/eventual/versions/key-floors.ts';
+import {
+  mergeSessions,
+  NEW_SESSION,
+  type Session,
+  withPast,
+} from '../../../machines/eventual/versions/session.ts';
 import { Queue } from '../../../machines/shared/queue.ts';
 import {
   ClosedError,
@@ -55,6 +61,7 @@ export class StoreSession implements GatewayUser, Sender {
   readonly #order: WriteOrder;
   #server: string | undefined;
   #session: Session = NEW_SESSION;
+  readonly #floors = new KeyFloors();
   /** The steps that have not started, in call order. */
   readonly #steps = new Queue<Step>();
   /** The 1-based position of the most recently added step. */
@@ -245,7 +252,7 @@ export class StoreSession implements GatewayUser, Sender {
         return;
       case 'values':
         if (response.id === this.#pendingRead?.message.id)
-          this.#noteValues(response, this.#pendingRead.reads);
+          this.#noteValues(response, this.#pendingRead.reads, node);
         return;
       case 'behind':
         if (response.id === this.#pendingRead?.message.id)
@@ -314,12 +321,22 @@ export class StoreSession implements GatewayUser, Sender {
   }
 
   /** Handles a read response, which may cover only the first keys. Requests the remaining keys again. */
-  #noteValues({ values, session }: Values, reads: readonly ReadStep[]): void {
-    this.#session = mergeSessions(this.#session, session);
+  #noteValues(response: Values, reads: readonly ReadStep[], server: string): void {
+    const { values, puts, applied, session } = response;
     this.#pendingRead = undefined;
-    // The cast is safe because clients can only store values of this type.
-    for (const [index, value] of values.entries())
-      reads[index]!.call.resolve(value as StoreValue | undefined);
+    for (const [index, value] of values.entries()) {
+      const { key, call } = reads[index]!;
+      const put =
+        value === undefined ? undefined : { origin: puts[2 * index]!, counter: puts[2 * index + 1]! };
+      if (!this.#floors.allows(key, put, applied)) {
+        call.reject(new DependencyError('a get', server));
+        continue;
+      }
+      this.#floors.note(key, put, response);
+      // The cast is safe because clients can only store values of this type.
+      call.resolve(value as StoreValue | undefined);
+    }
+    this.#session = withPast(mergeSessions(this.#session, session), this.#floors.trim());
     const rest = reads.filter(({ call }) => !call.isSettled);
     if (this.#server !== undefined) this.#read(this.#server, rest);
     this.#resume();

@@ -5,7 +5,7 @@ import { loadServerRecords } from '../../../machines/eventual/replica/records.ts
 import { ServerState } from '../../../machines/eventual/replica/server-state.ts';
 import { EVENTUAL_DEFAULTS } from '../../../machines/eventual/settings.ts';
 import { originOf } from '../../../machines/eventual/versions/origin.ts';
-import { NEW_SESSION, type Session } from '../../../machines/eventual/versions/session.ts';
+import { NEW_SESSION, type Session, withPast } from '../../../machines/eventual/versions/session.ts';
 import type { VectorClock } from '../../../machines/eventual/versions/vector-clock.ts';
 import { WriteSet } from '../../../machines/eventual/versions/write-set.ts';
 import fc from '../../fast-check.ts';
@@ -106,9 +106,10 @@ export class TestServer {
     return this.state.collect(upTo, () => false);
   }
 
-  /** Reads keys for a session, and returns the session for the response. */
+  /** Reads keys, and returns the session of a client that has since forgotten the floors of those keys. */
   read(keys: readonly string[], session: Session = NEW_SESSION): Session {
-    return this.state.read(keys, session.past, Number.POSITIVE_INFINITY).session;
+    const results = this.state.read(keys, session.past, Number.POSITIVE_INFINITY);
+    return withPast(results.session, results.floor);
   }
 
   /** Returns the writes in the write log, as the runs that the server would send. */

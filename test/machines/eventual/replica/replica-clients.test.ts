@@ -193,6 +193,9 @@ describe('the eventual replica, serving clients', () => {
       type: 'values',
       id: 7,
       values: [{ deep: [1] }, undefined],
+      puts: [1, 1, 0, 0],
+      applied: [1, 1],
+      floor: [],
       session: { order: [1, 1], past: [[1, 1, 1]] },
     });
     expect(read([[1, 1, 2]], 'none')).to.deep.equal({ type: 'behind', id: 7 });

@@ -3,6 +3,7 @@ import type {
   ClientAnswer,
   ClientMessage,
   Read,
+  ReadResults,
   Write,
 } from '../../../../machines/eventual/client-messages.ts';
 import { packOperations } from '../../../../machines/eventual/encoding/operations.ts';
@@ -111,6 +112,15 @@ const puts = (...entries: readonly (readonly [string, string])[]) =>
 const operationsOf = ({ message }: { readonly message: Write }) =>
   Buffer.from(message.operations).toString('hex');
 
+/** The results of a read of two keys, of which only the first has a value. */
+const FIRST_OF_TWO_KEYS: ReadResults = {
+  values: ['1', undefined],
+  puts: [1, 7, 0, 0],
+  session: clockOf(1, 7),
+  applied: [1, 7],
+  floor: [],
+};
+
 describe('EventualClient', () => {
   let stage: Stage;
   beforeEach(() => {
@@ -202,8 +212,7 @@ describe('EventualClient', () => {
     await stage.answer(read!, {
       type: 'values',
       id: read!.message.id,
-      values: ['1', undefined],
-      session: clockOf(1, 7),
+      ...FIRST_OF_TWO_KEYS,
     });
     expect([value.outcome, other.outcome, after.outcome]).to.deep.equal(['1', undefined, 'waits']);
     const [last] = await stage.writes();
@@ -215,7 +224,7 @@ describe('EventualClient', () => {
     const values = ['a', 'b', 'c'].map((key) => watch(client.get(key)));
     const [read] = await stage.reads();
     const { id } = read!.message;
-    await stage.answer(read!, { type: 'values', id, values: ['1', undefined], session: clockOf(1, 7) });
+    await stage.answer(read!, { type: 'values', id, ...FIRST_OF_TWO_KEYS });
     expect(values.map(({ outcome }) => outcome)).to.deep.equal(['1', undefined, 'waits']);
     const [rest] = await stage.reads();
     expect(rest!.message).to.deep.include({ keys: ['c'], past: [[1, 1, 7]] });

@@ -20,6 +20,7 @@ import {
   mergeSessions,
   NEW_SESSION,
   type Session,
+  withPast,
 } from '../../../../../machines/eventual/versions/session.ts';
 import { ServerWatch } from '../../../../../src/tools/simulation/protocols/eventual/server-watch.ts';
 import { watchDisk } from '../../../../../src/tools/simulation/watch/disk-watch.ts';
@@ -408,7 +409,7 @@ export class TestClient {
     const found: ClientAnswer = response;
     if (found.type === 'behind') return 'ERR_DEP';
     if (found.type !== 'values') throw new Error(JSON.stringify(found));
-    this.session = mergeSessions(this.session, found.session);
+    this.session = withPast(mergeSessions(this.session, found.session), found.floor);
     return { value: found.values[0] };
   }
 }

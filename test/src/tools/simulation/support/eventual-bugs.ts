@@ -69,7 +69,7 @@ export const EVENTUAL_BUGS: Readonly<Record<string, Instrument<OpenEventual>>> =
     state.read = (keys, past, bytesMax) => {
       const result = read(keys, past, bytesMax);
       const isRemoved = keys.every((key) => state.versions.siblingsOf(key).length === 0);
-      return isRemoved ? { ...result, session: { ...result.session, past } } : result;
+      return isRemoved ? { ...result, floor: [] } : result;
     };
   },
 
