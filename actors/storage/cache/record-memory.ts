@@ -11,19 +11,24 @@ export const RECORD_KEY_BYTES_MAX = 768;
 /*
  * Layout of a record in its slab. An empty payload means that the key has no value.
  *
- *   | size 4 | payload bytes 4 | last change 8 | key bytes 2 | state 2 | key ... | payload ... | unused |
+ *   | size 4 | payload bytes 4 | last change 8 | key bytes 2 | state 1 | is new 1 | key ... | payload ... | unused |
  */
 const SIZE = 0;
 const PAYLOAD_BYTES = 4;
 const CHANGE = 8;
 const KEY_BYTES = 16;
 const STATE = 18;
+const IS_NEW = 19;
 const HEADER_BYTES = 20;
 
-/** Record states: not accessed since it was appended, accessed since then, or moved to another address. */
+/** Record states: not accessed since it was appended, accessed since then, moved to another address, or discarded. */
 const UNUSED = 0;
 const USED = 1;
 const MOVED = 2;
+const DISCARDED = 3;
+
+/** The cache reclaims discarded records early once they take this much, and a quarter of its size. */
+const DISCARDED_BYTES_MAX = 1024 * 1024;
 
 /** An address combines a slab number and an offset in that slab, in units of the alignment. */
 const ALIGNMENT = 8;
@@ -44,6 +49,7 @@ const OVERHEAD_BYTES = HEADER_BYTES + ALIGNMENT + INDEX_BYTES;
  * A full cache examines this many bytes for each byte added, so that eviction keeps up without long pauses.
  */
 const EXAMINED_PER_ADDED = 4;
+const EXAMINED_PER_DISCARDED = 8;
 
 /**
  * An off-heap cache of records. It allocates no object per record, so the garbage collector has nothing to
@@ -79,6 +85,7 @@ export class RecordMemory {
   readonly #spares: Span[] = [];
   #sparesMax = 1;
   #bytes = 0;
+  #discardedBytes = 0;
   /** Scratch space for the addresses that {@link prefetch} loads. */
   #addresses = new Int32Array(0);
 
@@ -113,6 +120,11 @@ export class RecordMemory {
   /** The number of the selected record's last change, or 0 if it was never changed. */
   get change(): number {
     return this.#slab.view.getFloat64(this.#position + CHANGE, true);
+  }
+
+  /** Whether the journal has no record for the selected key before its last change. */
+  get isNew(): boolean {
+    return this.#slab.view.getUint8(this.#position + IS_NEW) === 1;
   }
 
   /** Selects the record of a key. Returns false if the record is not in memory. */
@@ -157,7 +169,7 @@ export class RecordMemory {
 
   /** Adds and selects a record with room for a payload, which the caller writes. */
   add(key: Span, hash: number, payloadBytes: number): void {
-    this.#append(key, payloadBytes, 0);
+    this.#append(key, payloadBytes, 0, false);
     this.#index.add(hash, this.#address);
   }
 
@@ -171,9 +183,21 @@ export class RecordMemory {
    * Assigns the next change number to the selected record, which pins it in memory until that change is on
    * disk.
    */
-  noteChange(): void {
+  noteChange(isNew: boolean): void {
+    this.#slab.view.setUint8(this.#position + IS_NEW, isNew ? 1 : 0);
     this.changes.set(this.change, NULL_ADDRESS);
     this.#slab.view.setFloat64(this.#position + CHANGE, this.changes.push(this.#address), true);
+  }
+
+  /** Removes the selected record together with its change. Invalidates the selection. */
+  discard(): void {
+    this.changes.set(this.change, NULL_ADDRESS);
+    this.#index.remove(hashOf(this.key), this.#address);
+    this.#setState(DISCARDED);
+    this.#discardedBytes += this.#size() + INDEX_BYTES;
+    let left = this.#size() * EXAMINED_PER_DISCARDED;
+    while (left > 0 && this.#discardedBytes > Math.max(DISCARDED_BYTES_MAX, this.#bytes / 4))
+      left -= this.#evictOldest();
   }
 
   /** Evicts records if the cache has no room for a record of `bytes`. Invalidates the selection. */
@@ -222,6 +246,8 @@ export class RecordMemory {
     const size = this.#size();
     if (this.#state() === UNUSED && this.change < this.changes.first) {
       this.#index.remove(hashOf(this.key), this.#address);
+    } else if (this.#state() === DISCARDED) {
+      this.#discardedBytes -= size + INDEX_BYTES;
     } else if (this.#state() !== MOVED) {
       const { payload } = this;
       this.#move(payload.length);
@@ -235,15 +261,15 @@ export class RecordMemory {
 
   /** Moves the selected record to a new address, without copying its payload. */
   #move(payloadBytes: number): void {
-    const { key, change } = this;
+    const { key, change, isNew } = this;
     const previous = this.#address;
     this.#setState(MOVED);
-    this.#append(key, payloadBytes, change);
+    this.#append(key, payloadBytes, change, isNew);
     this.#index.replace(hashOf(key), previous, this.#address);
     this.changes.set(change, this.#address);
   }
 
-  #append(key: Span, payloadBytes: number, change: number): void {
+  #append(key: Span, payloadBytes: number, change: number, isNew: boolean): void {
     const size = (HEADER_BYTES + key.length + payloadBytes + ALIGNMENT - 1) & -ALIGNMENT;
     const number = this.#slabFor(size);
     const slab = this.#slabs[number]!;
@@ -255,6 +281,7 @@ export class RecordMemory {
     view.setFloat64(position + CHANGE, change, true);
     view.setUint16(position + KEY_BYTES, key.length, true);
     view.setUint8(position + STATE, UNUSED);
+    view.setUint8(position + IS_NEW, isNew ? 1 : 0);
     key.copyTo(slab, position + HEADER_BYTES);
     this.#select(addressOf(number, position));
   }

@@ -30,10 +30,11 @@ type Visited = readonly [key: string, stored: Uint8Array | null];
 /** A transaction that is being written. */
 interface Flushing {
   readonly transaction: number;
+  readonly first: number;
   /** The change number that follows the transaction's last change. */
   readonly end: number;
   readonly bytes: number;
-  readonly keys: SortedKeys;
+  keys: SortedKeys | undefined;
 }
 
 /** The result of one call to {@link RecordStore.packTaken}. */
@@ -97,7 +98,9 @@ export class RecordStore {
   #firstDirty = 1;
   #dirtyBytes = 0;
   #changedBytes = 0;
-  #dirtyKeys = new SortedKeys();
+  /** Undefined after a record was discarded, until a scan needs the keys. */
+  #dirtyKeys: SortedKeys | undefined = new SortedKeys();
+  #discarded = 0;
   /** Transactions that are not on disk yet, oldest first. */
   readonly #flushing: Flushing[] = [];
   readonly #emptyRanges = new EmptyRanges();
@@ -131,6 +134,11 @@ export class RecordStore {
   /** Like {@link dirtyBytes}, but also counts changes that a later change overwrote. */
   get changedBytes(): number {
     return this.#changedBytes;
+  }
+
+  /** The number of records that {@link delete} has discarded since the last transaction began. */
+  get discarded(): number {
+    return this.#discarded;
   }
 
   /** The first error from reading the journal. It is kept here because the application may have caught it. */
@@ -173,21 +181,24 @@ export class RecordStore {
   /**
    * Marks a record dirty and returns the space for its new payload, which the caller writes. A size of 0
    * deletes the record.
+   * @param isAbsent True if the caller knows that the key has no value. See {@link delete}.
    * @throws RangeError if the key is too long.
    */
-  resize(key: string, payloadBytes: number): Span {
+  resize(key: string, payloadBytes: number, isAbsent = false): Span {
     checkKey(key);
-    return this.resizeBytes(bytesOfKey(key), payloadBytes);
+    const bytes = bytesOfKey(key);
+    return this.resizeBytes(bytes, payloadBytes, hashOf(bytes), isAbsent);
   }
 
-  resizeBytes(key: Span, payloadBytes: number, hash = hashOf(key)): Span {
+  resizeBytes(key: Span, payloadBytes: number, hash = hashOf(key), isAbsent = false): Span {
     const memory = this.#memory;
     let addedBytes = this.#framingBytes + key.length + payloadBytes;
     this.#changedBytes += addedBytes;
     this.#writes += 1;
     if (payloadBytes > 0 && this.#emptyRanges.size > 0) this.#emptyRanges.exclude(readKeyText(key));
     memory.makeRoom(key.length + payloadBytes);
-    if (memory.find(key, hash)) {
+    const isCached = memory.find(key, hash);
+    if (isCached) {
       const { change } = memory;
       if (change >= this.#firstDirty && payloadBytes === memory.payloadBytes) return memory.payload;
       if (change >= this.#firstDirty) addedBytes = payloadBytes - memory.payloadBytes;
@@ -197,12 +208,34 @@ export class RecordStore {
       memory.add(key, hash, payloadBytes);
     }
     if (memory.change < this.#firstDirty) {
-      memory.noteChange();
-      this.#dirtyKeys.add(key);
+      // A cached record may hide a stored value until its deletion is flushed.
+      memory.noteChange(isAbsent && !isCached);
+      this.#dirtyKeys?.add(key);
     }
     this.#dirtyBytes += addedBytes;
     memory.unwrittenBytes += addedBytes;
     return memory.payload;
+  }
+
+  /**
+   * Deletes a record. If it was added for an absent key since the last transaction began, discards the record instead of writing its
+   * deletion, so that short-lived keys fill neither the cache nor the journal.
+   */
+  delete(key: string): void {
+    const memory = this.#memory;
+    const bytes = bytesOfKey(key);
+    const isDirty = memory.find(bytes, hashOf(bytes)) && memory.change >= this.#firstDirty;
+    if (!isDirty || !memory.isNew) {
+      this.resizeBytes(bytes, 0);
+      return;
+    }
+    const recordBytes = this.#framingBytes + bytes.length + memory.payloadBytes;
+    this.#dirtyBytes -= recordBytes;
+    memory.unwrittenBytes -= recordBytes;
+    this.#writes += 1;
+    this.#discarded += 1;
+    this.#dirtyKeys = undefined;
+    memory.discard();
   }
 
   /**
@@ -227,10 +260,12 @@ export class RecordStore {
   beginTaking(transaction: number): void {
     const run = new Span(Buffer.allocUnsafeSlow(this.#dirtyBytes));
     run.end = 0;
-    this.#taking = { next: this.#firstDirty, run };
+    const first = this.#firstDirty;
+    this.#taking = { next: first, run };
     this.#firstDirty = this.#memory.changes.next;
     this.#flushing.push({
       transaction,
+      first,
       end: this.#firstDirty,
       bytes: this.#dirtyBytes,
       keys: this.#dirtyKeys,
@@ -238,6 +273,7 @@ export class RecordStore {
     this.#dirtyKeys = new SortedKeys();
     this.#dirtyBytes = 0;
     this.#changedBytes = 0;
+    this.#discarded = 0;
   }
 
   /** Packs about `bytesMax` more bytes of the records that {@link beginTaking} took. */
@@ -359,9 +395,20 @@ export class RecordStore {
   #visit(start: string): IterableIterator<Visited> {
     const bytes = new Span(keyBytes([start]).subarray(1, -1));
     let visited = this.#stored(start);
-    for (const keys of [...this.#flushing.map(({ keys }) => keys), this.#dirtyKeys])
-      visited = mergeEntries(unwritten(keys.from(bytes)), visited);
-    return visited;
+    for (const flushing of this.#flushing) {
+      flushing.keys ??= this.#keysChanged(flushing.first, flushing.end);
+      visited = mergeEntries(unwritten(flushing.keys.from(bytes)), visited);
+    }
+    this.#dirtyKeys ??= this.#keysChanged(this.#firstDirty, this.#memory.changes.next);
+    return mergeEntries(unwritten(this.#dirtyKeys.from(bytes)), visited);
+  }
+
+  /** Returns the keys whose last change is in a range of unflushed changes. */
+  #keysChanged(first: number, end: number): SortedKeys {
+    const keys = new SortedKeys();
+    for (let change = first; change < end; change++)
+      if (this.#memory.findChanged(change)) keys.add(this.#memory.key);
+    return keys;
   }
 
   *#stored(start: string): IterableIterator<Visited> {

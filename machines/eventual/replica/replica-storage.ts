@@ -4,6 +4,9 @@ import { type KnownMembers, routerOf } from '../messages.ts';
 import { membersRecord } from './records.ts';
 import { type Arguments, type OnlyContext, persistRedo, trimLog } from './replica-context.ts';
 
+/** Each key that was written and removed again occupies the journal until the store is written. */
+const DISCARDED_MAX = 65_536;
+
 /** Actions that write changes to the store, and then delete the journal records of those changes. */
 export const actions = {
   writeStartRecords({ context }: OnlyContext): Effect[] {
@@ -48,6 +51,8 @@ export const guards = {
   isDue: ({ context: { state, settings } }: OnlyContext) =>
     state.pace.isDue(state.versions.records.changedBytes, settings),
   isWriting: ({ context }: OnlyContext) => context.state.isTaking,
-  isVeryDirty: ({ context }: OnlyContext) =>
-    context.state.versions.records.dirtyBytes > context.settings.writeBehindBytes,
+  isVeryDirty: ({ context: { state, settings } }: OnlyContext) => {
+    const { dirtyBytes, discarded } = state.versions.records;
+    return dirtyBytes > settings.writeBehindBytes || discarded > DISCARDED_MAX;
+  },
 };

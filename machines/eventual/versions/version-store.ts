@@ -180,7 +180,7 @@ export class VersionStore {
     const known = listOf(found);
     const concurrent = mergeSiblings(known, version, (survivors) => this.#load(key, survivors));
     if (concurrent === undefined) return;
-    this.#write(key, concurrent.map(copyOf), version, hash);
+    this.#write(key, concurrent.map(copyOf), version, hash, known.length === 0);
     const versions = ranked<DottedVersion>([...concurrent, version]).map((one) =>
       one === version ? summaryOf(key, version) : known.find((other) => other.origin === one.origin)!,
     );
@@ -192,7 +192,12 @@ export class VersionStore {
     const key = this.#index.get(origin, counter);
     if (key === undefined) return;
     const known = listOf(this.#byKey.get(key));
-    const { bytes, siblings } = known.length === 1 ? NO_RECORD : this.#find(key);
+    if (known.length === 1) {
+      this.records.delete(key);
+      this.#reindex(key, known, NO_VERSIONS);
+      return;
+    }
+    const { bytes, siblings } = this.#find(key);
     const isKept = (version: Version) => version.origin !== origin || version.counter !== counter;
     const parts = siblings.filter(isKept).map(({ start, end }) => Buffer.from(bytes.subarray(start, end)));
     const record = this.records.resize(
@@ -265,7 +270,7 @@ export class VersionStore {
    * Replaces a key's only version in place. This is the common case, and it allocates no long-lived objects.
    */
   #replace(only: OnlyVersion, version: RunReader, hash: number | undefined): void {
-    this.#write(only.key, NO_BYTES, version, hash);
+    this.#write(only.key, NO_BYTES, version, hash, false);
     this.#index.delete(only.origin, only.counter);
     this.#toggle(only);
     only.origin = version.origin;
@@ -283,13 +288,21 @@ export class VersionStore {
    * Writes a key's record: the encoded versions in `kept`, then the new version. `hash` is defined only for
    * plain keys.
    */
-  #write(key: string, kept: readonly Buffer[], version: RunReader, hash: number | undefined): void {
+  #write(
+    key: string,
+    kept: readonly Buffer[],
+    version: RunReader,
+    hash: number | undefined,
+    isAbsent: boolean,
+  ): void {
     const { origin, counter, keySpan } = version;
     const packed = this.#packed(version.context);
     let size = siblingBytes(origin, counter, packed.length, version.end - version.contents);
     for (const part of kept) size += part.byteLength;
     const record =
-      hash === undefined ? this.records.resize(key, size) : this.records.resizeBytes(keySpan, size, hash);
+      hash === undefined
+        ? this.records.resize(key, size, isAbsent)
+        : this.records.resizeBytes(keySpan, size, hash, isAbsent);
     let position = record.start;
     for (const part of kept) position += part.copy(record.bytes, position);
     version.contentsSpan.copyTo(record, writeSiblingHead(origin, counter, packed, record, position));

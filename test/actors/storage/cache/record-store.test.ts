@@ -50,4 +50,59 @@ describe('record cache', () => {
       }
     });
   }
+
+  for (const cacheBytesMax of [1, 20_000, 40_000_000]) {
+    it(`reads, scans and writes the same records while a ${cacheBytesMax}-byte cache discards short-lived ones`, () => {
+      const random = seededRandom(cacheBytesMax);
+      const journal = new MemoryJournal();
+      const store = new RecordStore(journal, ['records'], cacheBytesMax);
+      const model = new Map<string, string>();
+      const textOf = (bytes: Buffer, start: number, end: number) => bytes.toString('utf8', start, end);
+      let discarded = 0;
+      const work = (steps: number) => {
+        for (let step = 0; step < steps; step++) {
+          const key = `k${random.integer(0, 40) + (random.next() < 0.5 ? 0 : 40 * Math.floor(discarded / 10))}`;
+          if (model.has(key) && random.next() < 0.7) {
+            const before = store.discarded;
+            store.delete(key);
+            model.delete(key);
+            discarded += store.discarded - before;
+            continue;
+          }
+          const text = String(random.next()).repeat(random.integer(1, 800));
+          const { bytes, start } = store.resize(key, text.length, !model.has(key));
+          bytes.write(text, start, text.length);
+          model.set(key, text);
+        }
+        if (random.next() < 0.3) expect(new Map(store.scan('', '', textOf))).to.deep.equal(model);
+      };
+      for (let transaction = 1; transaction <= 8; transaction++) {
+        work(300);
+        const expected = new Map(model);
+        store.beginTaking(transaction);
+        let part = store.packTaken(1);
+        for (; !part.isDone; part = store.packTaken(200_000)) work(20);
+        work(100);
+        journal.commit([part.write!], () => store.persisted(transaction));
+        const stored = Array.from(
+          journal.range(['records']),
+          ([key, value]) => [key[1], Buffer.from(value).toString()] as const,
+        );
+        expect(new Map(stored)).to.deep.equal(expected);
+      }
+      expect(discarded).to.be.above(200);
+    });
+  }
+
+  it('writes nothing for keys that were added and deleted between two transactions, and frees their memory', () => {
+    const store = new RecordStore(new MemoryJournal(), ['records']);
+    const slabs = new Set<WeakKey>();
+    for (let number = 0; number < 20_000; number++) {
+      slabs.add(store.resize(`k${number}`, 1000, true).bytes);
+      store.delete(`k${number}`);
+    }
+    expect(slabs.size, 'the slabs of 64 KiB that were used for 20 MB').to.be.below(60);
+    store.beginTaking(1);
+    expect(store.packTaken(Number.POSITIVE_INFINITY)).to.deep.equal({ bytes: 0, isDone: true });
+  });
 });
