@@ -84,12 +84,13 @@ export class LocalMember {
   }
 
   /**
-   * Whether peers have shown that the disk was not rolled back, which no local check can. Each peer of the last run may be
-   * the only one that has later writes.
+   * Whether peers have shown that the disk was not rolled back, which no local check can. Each listed peer, and each peer
+   * of the last run, may be the only one that knows of later writes.
    */
   get #isConfirmed(): boolean {
-    if (this.#confirming.size === 0) return Object.keys(this.addresses).length === 1;
-    return (this.#record.lastStart?.peers ?? []).every((peer) => this.#confirming.has(peer));
+    const { name, listed } = this.#options;
+    const peers = [...listed, ...(this.#record.lastStart?.peers ?? [])];
+    return peers.every((peer) => peer === name || this.#confirming.has(peer));
   }
 
   get view(): ClusterView {
@@ -276,13 +277,16 @@ export class LocalMember {
   #checkRollback(peer: string, standing: Standing): void {
     const { outdated, lastStart, runs } = this.#record;
     if (outdated !== undefined) throw new OutdatedNodeError(outdated.reason, RAN_ROLLED_BACK);
+    this.#confirming.delete(peer);
     if (this.#startsAsCopy) return;
     // The peer's mark belongs to a second process, and the peer rejects this one while that lasts.
     if (standing.connectedRun !== undefined && standing.connectedRun !== runs.at(-1)?.id) return;
     const reason = this.#lossKnownTo(peer, standing);
     if (reason === undefined) {
-      const { remembered } = standing;
-      if (remembered !== undefined && lifeOf(remembered) === lifeOf(this.#record)) this.#confirming.add(peer);
+      const { remembered, connectedRun } = standing;
+      const knowsLife = remembered !== undefined && lifeOf(remembered) === lifeOf(this.#record);
+      // A process that is still connected may be the original of this clone.
+      if (knowsLife && connectedRun === undefined) this.#confirming.add(peer);
       return;
     }
     // The peer would have rejected the last run if that had followed the rollback.

@@ -37,6 +37,10 @@ class Servers {
   /** Starts these hosts with a member list, and lets the connections settle. */
   async start(hosts: string, list = hosts, cluster = 'synod'): Promise<void> {
     for (const host of hosts.split(' ')) await this.#open(host, listOf(list), cluster);
+    await this.settle();
+  }
+
+  async settle(): Promise<void> {
     let isSettled = false;
     this.#clock.after(SETTLE_MS, () => {
       isSettled = true;
@@ -74,6 +78,15 @@ class Servers {
       this.markers.set(host, marker);
       this.#journals.get(host)!.commit([{ key: MARKS, value: marks }], () => {});
     };
+  }
+
+  /** Gives a new host a snapshot of another host's disk. */
+  clone(original: string, host: string): void {
+    this.records.set(host, this.records.get(original)!);
+    this.markers.set(host, this.markers.get(original)!);
+    const journal = new MemoryJournal();
+    journal.commit([{ key: MARKS, value: this.#journals.get(original)!.get(MARKS)! }], () => {});
+    this.#journals.set(host, journal);
   }
 
   connectedOf(hosts: string): number[] {
@@ -308,20 +321,37 @@ describe('an eventual server whose disk was rolled back with its start marker', 
   });
 
   /** Starts a1 on a snapshot that a2 confirms, because the snapshot predates a1's first meeting with a0. */
-  async function rollBackUnnoticed(): Promise<void> {
+  async function rollBackOverNewPeer(list: string): Promise<void> {
     servers = new Servers();
-    await servers.start('a1 a2', THREE);
+    await servers.start('a1 a2', list);
     servers.stop('a2');
     const rollBack = servers.snapshot('a1');
     servers.write('a1');
     await servers.start('a0', THREE);
     rollBack();
     servers.stop('a0');
-    await servers.start('a2 a1', THREE);
+    await servers.start('a2 a1', list);
     servers.stop('a2');
   }
 
-  it('stops if it later meets a peer that the snapshot does not know, and that remembers later writes', async () => {
+  const rollBackUnnoticed = () => rollBackOverNewPeer('a1 a2');
+
+  it('starts as a copy while a listed server is down that the snapshot has never met', async () => {
+    await rollBackOverNewPeer(THREE);
+    expect(servers.starts.get('a1')!.previous).to.equal(undefined);
+  });
+
+  it('starts as a copy if its peer was still connected to the original when it stopped', async () => {
+    servers = new Servers();
+    await servers.start(ALL);
+    servers.clone('a1', 'b1');
+    await servers.start('b1', 'a0 b1');
+    servers.stop('a0');
+    await servers.settle();
+    expect(servers.starts.get('b1')!.previous).to.equal(undefined);
+  });
+
+  it('stops if it later meets a peer that neither the snapshot nor its list names, and that remembers later writes', async () => {
     await rollBackUnnoticed();
     await servers.start('a0', THREE);
     expectStopped();
@@ -380,12 +410,12 @@ describe('an eventual server that restarts on its own folder', () => {
     expect(await keepsIdentities(servers, ALL)).to.deep.equal([true, true, true]);
   });
 
-  it('changes its identity only once for a peer that is gone', async () => {
+  it('changes its identity only once for a peer that is gone and no longer listed', async () => {
     const servers = new Servers();
     await servers.start(ALL);
     servers.stop('a2');
-    expect(await keepsIdentities(servers, 'a1')).to.deep.equal([false]);
-    expect(await keepsIdentities(servers, 'a1')).to.deep.equal([true]);
+    expect(await keepsIdentities(servers, 'a1', 'a0 a1')).to.deep.equal([false]);
+    expect(await keepsIdentities(servers, 'a1', 'a0 a1')).to.deep.equal([true]);
   });
 
   it('keeps its identity if it is the only server', async () => {
