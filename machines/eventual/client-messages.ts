@@ -78,12 +78,13 @@ export type Read = {
   readonly past: Ranges;
   readonly keys: readonly string[];
 };
+export type DotPair = readonly [origin: number, counter: number];
 /** The client merges `session` into its own, and checks each value against its `KeyFloors` (key-floors.ts). */
 export interface ReadResults extends ReadBasis {
   /** The values in the order of the requested keys, with undefined for a missing key. */
   readonly values: readonly unknown[];
-  /** The origin and the counter of each value's put. The counter is 0 for a missing key. */
-  readonly puts: readonly number[];
+  /** The concurrent puts of each key, beginning with that of its value. */
+  readonly puts: readonly (readonly DotPair[])[];
   readonly session: Session;
 }
 /**

@@ -2,7 +2,7 @@ import { estimateBytes } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
 import { WritePace } from '../../shared/write-pace.ts';
-import type { ReadResults } from '../client-messages.ts';
+import type { DotPair, ReadResults } from '../client-messages.ts';
 import { skipContents } from '../encoding/operations.ts';
 import { RunReader, RunWriter } from '../encoding/run.ts';
 import { VarintReader } from '../encoding/varint.ts';
@@ -248,7 +248,7 @@ export class ServerState {
     bytesMax: number,
   ): ReadResults & { readonly isJournaled: boolean } {
     const values: unknown[] = [];
-    const puts: number[] = [];
+    const puts: DotPair[][] = [];
     const past = new WriteSet(before);
     let order = NO_CLOCK;
     let bytes = 0;
@@ -257,14 +257,15 @@ export class ServerState {
       bytes += estimateBytes(shown.value);
       if (bytes > bytesMax && values.length > 0) break;
       values.push(shown.value);
-      puts.push(shown.put?.origin ?? 0, shown.put?.counter ?? 0);
+      puts.push(shown.puts.map(({ origin, counter }) => [origin, counter]));
       order = mergeClocks(order, shown.order);
       for (const { origin, counter } of shown.dependencies) past.add(origin, counter);
     }
     past.fillGaps(PAST_RANGES_MAX, this.applied);
-    const session = { order, past: past.ranges };
     // Any of the removed tombstones may be the reason why a key has no value.
     const floor = values.includes(undefined) ? this.#floor : this.#contested;
+    // The session's next writes must win over the puts that those tombstones have superseded.
+    const session = { order: floor.length === 0 ? order : this.#seen, past: past.ranges };
     past.addClock(floor);
     const isJournaled = this.#unjournaled.isEmpty || this.#unjournaled.meet(past).isEmpty;
     return { values, puts, session, applied: this.applied.clock, floor, isJournaled };

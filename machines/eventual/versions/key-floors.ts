@@ -13,8 +13,8 @@ export interface ReadBasis {
 }
 
 interface KeyFloor extends ReadBasis {
-  /** The put that the last read has returned. */
-  readonly shown: Dot | undefined;
+  /** The puts that the last read has found, and that no earlier read rules out. */
+  readonly puts: readonly Dot[];
 }
 
 /**
@@ -27,24 +27,25 @@ export class KeyFloors {
   #recent = new Map<string, KeyFloor>();
   #older = new Map<string, KeyFloor>();
 
-  /** Returns whether the session may see a put on a server that has applied the given writes. */
-  allows(key: string, shown: Dot | undefined, applied: VectorClock): boolean {
-    const known = this.#find(key);
-    if (known === undefined || shown === undefined || covers(applied, known.floor)) return true;
-    const isSamePut = known.shown?.origin === shown.origin && known.shown.counter === shown.counter;
-    return isSamePut || counterOf(known.applied, shown.origin) < shown.counter;
-  }
-
-  /** Records a read that the session has accepted. */
-  note(key: string, shown: Dot | undefined, { applied, floor }: ReadBasis): void {
-    const known = this.#find(key);
-    if (known === undefined && floor.length === 0) return;
+  /**
+   * Records a read, unless its value may have been deleted before an earlier read. Returns whether the session may see it.
+   * @param puts The concurrent puts of the key, beginning with the one whose value the server has returned.
+   */
+  accept(key: string, puts: readonly Dot[], { applied, floor }: ReadBasis): boolean {
+    const known = this.#recent.get(key) ?? this.#older.get(key);
+    if (known === undefined) {
+      if (floor.length > 0) this.#recent.set(key, { puts, applied, floor });
+      return true;
+    }
+    const allowed = covers(applied, known.floor) ? puts : puts.filter((put) => !mayBeDeleted(put, known));
+    if (allowed[0] !== puts[0]) return false;
     this.#older.delete(key);
     this.#recent.set(key, {
-      shown,
-      applied: mergeClocks(applied, known?.applied ?? NO_CLOCK),
-      floor: mergeClocks(floor, known?.floor ?? NO_CLOCK),
+      puts: allowed,
+      applied: mergeClocks(applied, known.applied),
+      floor: mergeClocks(floor, known.floor),
     });
+    return true;
   }
 
   /** Forgets the oldest keys if there are too many. Returns their floors, which the session's past must include instead. */
@@ -55,8 +56,10 @@ export class KeyFloors {
     this.#recent = new Map();
     return forgotten;
   }
+}
 
-  #find(key: string): KeyFloor | undefined {
-    return this.#recent.get(key) ?? this.#older.get(key);
-  }
+/** Returns whether the server of an earlier read had applied a put, but no longer had its version. */
+function mayBeDeleted({ origin, counter }: Dot, { applied, puts }: KeyFloor): boolean {
+  const wasFound = puts.some((put) => put.origin === origin && put.counter === counter);
+  return !wasFound && counterOf(applied, origin) >= counter;
 }

@@ -40,8 +40,8 @@ import type { WriteSet } from './write-set.ts';
 export interface Shown {
   /** Undefined for a missing key. */
   readonly value: unknown;
-  /** The put of that value. */
-  readonly put: Dot | undefined;
+  /** The concurrent puts, beginning with that of the value. */
+  readonly puts: readonly Dot[];
   /** Covers all versions of the key, and the writes that they are ordered after. */
   readonly order: VectorClock;
   readonly dependencies: readonly Dot[];
@@ -218,7 +218,7 @@ export class VersionStore {
     const visible = arbitrate(siblings);
     return {
       value: visible && valueIn(visible.bytes, visible.offsets),
-      put: visible,
+      puts: ranked(siblings).filter(({ isTombstone }) => !isTombstone),
       order: siblings.reduce((clock, sibling) => mergeClocks(clock, historyOf(sibling)), NO_CLOCK),
       dependencies: dependenciesOfRead(siblings, visible),
     };

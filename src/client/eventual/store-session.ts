@@ -322,19 +322,14 @@ export class StoreSession implements GatewayUser, Sender {
 
   /** Handles a read response, which may cover only the first keys. Requests the remaining keys again. */
   #noteValues(response: Values, reads: readonly ReadStep[], server: string): void {
-    const { values, puts, applied, session } = response;
+    const { values, puts, session } = response;
     this.#pendingRead = undefined;
     for (const [index, value] of values.entries()) {
       const { key, call } = reads[index]!;
-      const put =
-        value === undefined ? undefined : { origin: puts[2 * index]!, counter: puts[2 * index + 1]! };
-      if (!this.#floors.allows(key, put, applied)) {
-        call.reject(new DependencyError('a get', server));
-        continue;
-      }
-      this.#floors.note(key, put, response);
+      const dots = puts[index]!.map(([origin, counter]) => ({ origin, counter }));
       // The cast is safe because clients can only store values of this type.
-      call.resolve(value as StoreValue | undefined);
+      if (this.#floors.accept(key, dots, response)) call.resolve(value as StoreValue | undefined);
+      else call.reject(new DependencyError('a get', server));
     }
     this.#session = withPast(mergeSessions(this.#session, session), this.#floors.trim());
     const rest = reads.filter(({ call }) => !call.isSettled);

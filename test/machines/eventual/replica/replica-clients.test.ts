@@ -193,7 +193,7 @@ describe('the eventual replica, serving clients', () => {
       type: 'values',
       id: 7,
       values: [{ deep: [1] }, undefined],
-      puts: [1, 1, 0, 0],
+      puts: [[[1, 1]], []],
       applied: [1, 1],
       floor: [],
       session: { order: [1, 1], past: [[1, 1, 1]] },

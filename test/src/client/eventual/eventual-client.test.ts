@@ -115,7 +115,7 @@ const operationsOf = ({ message }: { readonly message: Write }) =>
 /** The results of a read of two keys, of which only the first has a value. */
 const FIRST_OF_TWO_KEYS: ReadResults = {
   values: ['1', undefined],
-  puts: [1, 7, 0, 0],
+  puts: [[[1, 7]], []],
   session: clockOf(1, 7),
   applied: [1, 7],
   floor: [],
