@@ -68,11 +68,10 @@ const LAYERS = [
   'src/index.ts',
   ...within('src/durable/web/', 'json.ts protocol.ts browser/ requests.ts handler/'),
   'src/durable/testing/',
+  'src/tools/built-in-protocols.ts',
   'src/tools/checks/',
   'src/tools/simulation/',
   'src/tools/model-checker/',
-  // The entry point synod/simulation also exports the model checker.
-  'src/tools/simulation/index.ts',
   'src/tools/scenario/',
   'src/tools/shell/',
   'src/tools/inspector/',
@@ -80,6 +79,12 @@ const LAYERS = [
   'src/tools/jest/',
   'src/tools/bench/',
   'src/cli/',
+  // The tools load these by their URLs.
+  ...within(
+    'src/protocols/',
+    'shared/ replicated-log/ raft/ paxos/ transactions/ two-phase-commit/ paxos-commit/ eventual/ durable/ index.ts',
+  ),
+  'src/simulation.ts',
   'src/build/',
 ];
 

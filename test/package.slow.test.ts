@@ -117,7 +117,7 @@ describe('the package that npm pack creates', () => {
       'dist/actors/storage/disk/disk-thread.js',
       'dist/machines/raft/program.js',
       'dist/src/tools/jest/transformer.js',
-      'dist/src/tools/simulation/protocols/actors/search/release-3.js',
+      'dist/src/protocols/durable/search/release-3.js',
     ]);
     const missing = modules.filter((module) => !files.includes(module));
     expect(missing, 'modules to add to src/build/select-files.ts').to.deep.equal([]);

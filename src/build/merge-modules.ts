@@ -49,13 +49,13 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   raft: ['machines/raft/program'],
   paxos: ['machines/paxos/program'],
   // A running node loads this, and would miss its heartbeats if the other tools came with it.
-  probe: ['src/tools/inspector/samples/sample-node'],
+  probe: ['raft', 'paxos', 'transactions', 'eventual'].map((folder) => `src/protocols/${folder}/sampler`),
   kv: ['src/applications/key-value-store/application'],
 };
 
 /** Entry points that only group the modules that none of {@link ENTRY_POINTS} needs. */
 const TOOLS: Readonly<Record<string, readonly string[]>> = {
-  simulation: ['src/tools/simulation/index'],
+  simulation: ['src/simulation'],
   http: ['src/durable/web/handler/index'],
   mocha: ['src/tools/mocha/index'],
   run: ['src/cli/commands/run-command'],

@@ -23,8 +23,12 @@ const LOADED_BY_PATH = [
   'src/tools/bench/actors/processes/part-process',
   'src/tools/bench/actors/workload-machines',
   'src/tools/bench/virtual-minute',
+  ...['durable', 'eventual', 'paxos', 'paxos-commit', 'raft', 'two-phase-commit'].map(
+    (folder) => `src/protocols/${folder}/definition`,
+  ),
+  'src/protocols/raft/members-definition',
   ...['deploys', 'search'].flatMap((folder) =>
-    [1, 2, 3].map((release) => `src/tools/simulation/protocols/actors/${folder}/release-${release}`),
+    [1, 2, 3].map((release) => `src/protocols/durable/${folder}/release-${release}`),
   ),
   'src/tools/model-checker/explore-thread',
   'src/tools/simulation/search/search-thread',

@@ -23,6 +23,7 @@ import {
 import type { SequentialModel } from '../tools/checks/linearizability/sequential-models.ts';
 import { clusterOptionsIn } from '../tools/scenario/open-cluster.ts';
 import { rejectOnAbort } from '../tools/scenario/run-script.ts';
+import { CLIENTS_DEFAULT } from '../tools/simulation/experiment-defaults.ts';
 import type { ProtocolDefinition } from '../tools/simulation/own-protocol/definition.ts';
 import {
   defaultSizeOf,
@@ -30,7 +31,6 @@ import {
   programOf,
 } from '../tools/simulation/own-protocol/load-protocol.ts';
 import { BadProtocolError } from '../tools/simulation/own-protocol/mistakes.ts';
-import { CLIENTS_DEFAULT } from '../tools/simulation/protocols/experiment-defaults.ts';
 import { nameOfInput, readInput } from './input.ts';
 import type { NetworkArguments } from './network-arguments.ts';
 import { networkOptionsOf } from './network-arguments.ts';

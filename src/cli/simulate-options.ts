@@ -1,7 +1,8 @@
 import { isError } from '../../actors/support/realms.ts';
 import { UsageError } from '../support/exit-status.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../tools/built-in-protocols.ts';
 import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from '../tools/simulation/faults/index.ts';
-import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../tools/simulation/protocols/index.ts';
+import { loadProtocol } from '../tools/simulation/load-protocol.ts';
 import type { SimulatedProtocol } from '../tools/simulation/system.ts';
 import { protocolAmong } from './protocol-option.ts';
 

@@ -110,7 +110,7 @@ export function needsPackage(file: string): boolean {
 function laneOf(file: string): Lane {
   if (!file.endsWith('.slow.test.ts')) return 'quick';
   if (RELEASE_FILES.includes(file)) return 'release';
-  if (/^test\/(?:src\/tools\/(?:simulation|model-checker)\/|fixtures\/simulated)/.test(file))
+  if (/^test\/(?:src\/tools\/(?:simulation|model-checker)\/|src\/protocols\/|fixtures\/simulated)/.test(file))
     return 'simulations';
   const programs = programsOf(file);
   if (programs.includes('chromium') || needsPackage(file)) return 'package';

@@ -5,8 +5,9 @@ import { moduleExists, moduleUrlOf } from '../../../actors/support/module-files.
 import { watchdog } from '../../../machines/shared/watchdog.ts';
 import { machinesOf } from '../../durable/executor/module/machines-module.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import { chartsOf } from '../../tools/inspector/protocol-charts.ts';
-import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
+import { loadProtocol } from '../../tools/simulation/load-protocol.ts';
 
 /** The module is loaded from a bundle next to the layout engine, so only its type is imported here. */
 type Formats = typeof import('../../tools/inspector/drawing/formats.ts');

@@ -4,6 +4,7 @@ import { moduleExists, pathOf } from '../../../actors/support/module-files.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { versionOfPackage } from '../../support/version.ts';
+import { SMALL_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import { RecordedSession } from '../../tools/inspector/sessions/recorded-session.ts';
 import {
   DEFAULT_BOUNDS,
@@ -14,7 +15,6 @@ import {
 } from '../../tools/model-checker/explore.ts';
 import { exploreOnThread } from '../../tools/model-checker/explore-on-thread.ts';
 import { isBuiltIn, loadSettings } from '../../tools/model-checker/explore-protocol.ts';
-import { SMALL_PROTOCOL_NAMES } from '../../tools/model-checker/protocols/index.ts';
 import type { WorldEvent } from '../../tools/model-checker/world-events.ts';
 import { COUNTS } from '../../tools/model-checker/world-state.ts';
 import { movedModule, relativeModule } from '../../traces/relative-module.ts';
@@ -203,8 +203,7 @@ async function inspect(
 ): Promise<void> {
   if (events.length === 0) throw new UsageError('the run has no events to inspect');
   const traced = await traceSmallWorld(await loadSettings(settings), events);
-  const protocol = settings.protocol === 'raft-members' ? 'raft' : settings.protocol;
-  const run = { world: 'simulated', protocol, seed: 0 } as const;
+  const run = { world: 'simulated', protocol: settings.protocol, seed: 0 } as const;
   const header = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage(), run } as const;
   await showPage(new RecordedSession({ file: 'synod explore', header, ...traced }, traced), options, signal);
 }

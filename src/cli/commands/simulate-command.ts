@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
 import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../../support/exit-status.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import type { Session } from '../../tools/inspector/sessions/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/sessions/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../tools/inspector/sessions/simulated-program-session.ts';
@@ -8,7 +9,6 @@ import { pagePrompt } from '../../tools/shell/page-prompt.ts';
 import { faultThatExcludes } from '../../tools/simulation/draw.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from '../../tools/simulation/faults/index.ts';
 import { isDefinedProtocol } from '../../tools/simulation/own-protocol/define-protocol.ts';
-import { SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
 import { type RecordOptions, recordExperiment } from '../../tools/simulation/record.ts';
 import { inspectCommandFor, simulateCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { Verdict } from '../../tools/simulation/swarm/examine.ts';

@@ -13,7 +13,7 @@ import { BaseActorSystem } from '../../durable/system/base-actor-system.ts';
 import { BadOptionError } from '../../errors.ts';
 import { actorPrompt } from '../shell/page-prompt.ts';
 import { apiRoutesOf } from './api/routes.ts';
-import { viewOf } from './protocol-views.ts';
+import { programViewOf } from './protocol-views.ts';
 import { type InspectorOptions, InspectorServer } from './server.ts';
 import { anyClusterSession, liveClusterSession } from './sessions/live-cluster-session.ts';
 import { LiveSession } from './sessions/live-session.ts';
@@ -59,7 +59,7 @@ async function actorSession(
   const cluster = BaseActorSystem.groupOf(system);
   const prompt = actorPrompt(system);
   if (cluster instanceof Cluster) return liveClusterSession(cluster, prompt, actors);
-  const introduction = { title: 'Actors', subtitle: 'live', view: viewOf('Actors', []) };
+  const introduction = { title: 'Actors', subtitle: 'live', view: programViewOf('Actors', []) };
   return new LiveSession({ introduction, cluster, prompt, actors });
 }
 

@@ -39,108 +39,13 @@ export interface ContentView {
   readonly path: readonly string[];
 }
 
-const TRANSACTION_DATA: ContentView = {
-  title: 'Data',
-  role: 'participant',
-  path: ['state', 'store'],
-};
-const REPLICATED_DATA: ContentView = {
-  title: 'Data',
-  role: 'replica',
-  path: ['state', 'data'],
-};
-
 /**
  * `calm`: following. `busy`: in an election or waiting for a decision. `lead`: other nodes depend on this
  * one. `bad`: unable to participate.
  */
 export type Tone = 'calm' | 'busy' | 'lead' | 'bad';
 
-const LOG_ROUTINE = [
-  'status',
-  'replicaStatus',
-  'leaderStatus',
-  'follow',
-  'followed',
-  'programPing',
-  'programPong',
-];
-const TRANSACTION_ROLES = ['leader', 'follower'];
-const TRANSACTION_ROUTINE = ['status', 'coordinatorStatus', 'participantStatus', 'open', 'opened', 'END'];
-
-const VIEWS: Readonly<Record<string, ProtocolView>> = {
-  raft: {
-    title: 'Raft',
-    roles: ['server'],
-    sampled: 'raft',
-    piggybacked: 'commit',
-    algorithmRoles: ['server'],
-    recoveryStates: ['installing'],
-    tones: { lostJournal: 'bad', follower: 'calm', candidate: 'busy', leader: 'lead' },
-    routine: ['heartbeat', 'heartbeatReply', ...LOG_ROUTINE],
-    facts: [
-      { label: 'term', path: ['term'] },
-      { label: 'committed', path: ['log', 'commitIndex'] },
-    ],
-    contents: [REPLICATED_DATA],
-  },
-  paxos: {
-    title: 'Multi-Paxos',
-    roles: ['leader'],
-    sampled: 'paxos',
-    piggybacked: 'decision',
-    algorithmRoles: ['leader', 'acceptor', 'scout', 'commander'],
-    recoveryStates: ['lostJournal', 'installing'],
-    tones: { preempted: 'calm', preVote: 'busy', scouting: 'busy', active: 'lead' },
-    routine: ['heartbeat', 'progress', 'askProgress', ...LOG_ROUTINE],
-    facts: [{ label: 'ballot', path: ['highestSeen', 'round'] }],
-    contents: [REPLICATED_DATA],
-  },
-  '2pc': {
-    title: 'Two-phase commit',
-    roles: ['coordinator', 'participant'],
-    openingRole: 'leader',
-    sampled: 'transactions',
-    algorithmRoles: TRANSACTION_ROLES,
-    transactionRoles: TRANSACTION_ROLES,
-    recoveryStates: ['admitting'],
-    tones: {},
-    routine: TRANSACTION_ROUTINE,
-    facts: [],
-    contents: [TRANSACTION_DATA],
-  },
-  'paxos-commit': {
-    title: 'Paxos Commit',
-    roles: ['coordinator'],
-    sampled: 'transactions',
-    algorithmRoles: ['coordinator', 'acceptor', 'scout', ...TRANSACTION_ROLES],
-    transactionRoles: TRANSACTION_ROLES,
-    recoveryStates: ['lostJournal', 'settling'],
-    tones: { preempted: 'calm', preVote: 'busy', scouting: 'busy', active: 'lead' },
-    routine: ['heartbeat', 'heartbeatReply', 'collect', ...TRANSACTION_ROUTINE],
-    facts: [{ label: 'ballot', path: ['highestSeen', 'round'] }],
-    contents: [TRANSACTION_DATA],
-  },
-  eventual: {
-    title: 'Eventually consistent store',
-    roles: ['router'],
-    sampled: 'versions',
-    algorithmRoles: ['router'],
-    tones: { noPeer: 'bad', somePeers: 'busy', allPeers: 'calm' },
-    routine: [
-      ...['hello', 'digest', 'linkStates', 'askSeen', 'seen', 'probe', 'receipt'],
-      ...['members', 'membersNoted', 'attach', 'attached', 'status', 'eventualStatus'],
-    ],
-    facts: [],
-    contents: [{ title: 'Data', role: 'replica', path: ['state', 'versions'] }],
-  },
-};
-
-export function viewOf(protocol: string, roles: readonly string[] = []): ProtocolView {
-  return Object.hasOwn(VIEWS, protocol) ? VIEWS[protocol]! : programViewOf(protocol, roles);
-}
-
-/** Returns the view of a user's program, even if that has the name of a built-in protocol. */
+/** Returns a generic view of a program's roles. */
 export function programViewOf(name: string, roles: readonly string[]): ProtocolView {
   return { title: name, roles, tones: {}, routine: [], facts: [], contents: [] };
 }

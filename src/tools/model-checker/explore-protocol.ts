@@ -3,6 +3,7 @@ import { emitWarning } from '../../../actors/support/inert.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, countMax, flag, optionsOf } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
+import { SMALL_PROTOCOL_NAMES, type SmallProtocolName } from '../built-in-protocols.ts';
 import { loadDefinedProtocol } from '../simulation/own-protocol/load-protocol.ts';
 import { exploreCommandFor } from '../simulation/swarm/commands.ts';
 import {
@@ -12,7 +13,6 @@ import {
   exploreSmallWorld,
   type WorldBounds,
 } from './explore.ts';
-import { SMALL_PROTOCOL_NAMES, type SmallProtocolName } from './protocols/index.ts';
 
 /** Options for {@link exploreProtocol}. The bounds have the same defaults as in `synod explore`. */
 export interface ExploreProtocolOptions extends Partial<WorldBounds> {

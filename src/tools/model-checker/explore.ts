@@ -12,7 +12,9 @@ import {
   required,
   whole,
 } from '../../../actors/support/options.ts';
+import { SMALL_PROTOCOL_NAMES, type SmallProtocolName } from '../built-in-protocols.ts';
 import { INSTRUMENTS } from '../simulation/experiment.ts';
+import { loadProtocol } from '../simulation/load-protocol.ts';
 import type { DefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
 import type { ProtocolDefinition } from '../simulation/own-protocol/definition.ts';
 import { BadProtocolError } from '../simulation/own-protocol/mistakes.ts';
@@ -26,11 +28,10 @@ import type { NamesByRole } from './nodes/coverage.ts';
 import { defaultBoundsOf, smallProtocolOf } from './own/small-protocol-of.ts';
 import type { Tracked } from './own/tracked.ts';
 import { UntrackedError } from './own/tracked.ts';
-import { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
 import type { Bounds, LeftOut, Space } from './search/bounds.ts';
 import { Passes } from './search/passes.ts';
 import type { Finding, SearchProgress, Trail } from './search/search.ts';
-import type { PossibleFaults, SmallProtocol } from './small-protocol.ts';
+import type { ModelledProtocol, PossibleFaults, SmallProtocol } from './small-protocol.ts';
 import { createSmallWorld, type SmallWorld } from './small-world.ts';
 import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
 import { COUNTS, NO_COUNTS } from './world-state.ts';
@@ -54,7 +55,7 @@ export interface SmallWorldSettings extends Partial<Bounds> {
 
 const PROTOCOL: Rule = {
   expected: `one of ${SMALL_PROTOCOL_NAMES.join(', ')}, or an object that describes a protocol`,
-  accepts: (value) => Object.hasOwn(SMALL_PROTOCOLS, value as string) || object.accepts(value),
+  accepts: (value) => SMALL_PROTOCOL_NAMES.some((name) => name === value) || object.accepts(value),
 };
 
 /** Options for {@link exploreSmallWorld}. */
@@ -380,7 +381,7 @@ async function smallWorldOf(
   const { nodes, operations } = boundsOf(settings);
   const description =
     typeof protocol === 'string'
-      ? SMALL_PROTOCOLS[protocol]
+      ? ((await loadProtocol(protocol)) as ModelledProtocol).model
       : 'definition' in protocol
         ? smallProtocolOf(protocol.definition, nodes, instruments, tracked.time)
         : protocol;

@@ -28,6 +28,5 @@ export {
 } from './explore.ts';
 export type { FairEvents } from './liveness/liveness-check.ts';
 export type { NamesByRole } from './nodes/coverage.ts';
-export { SMALL_PROTOCOL_NAMES, SMALL_PROTOCOLS, type SmallProtocolName } from './protocols/index.ts';
 export type { Asked, SmallOperation, SmallProtocol } from './small-protocol.ts';
 export type { WorldEvent } from './world-events.ts';

@@ -8,6 +8,7 @@ import type { AnyAction } from '../checks/linearizability/linearizability.ts';
 import type { Action } from '../checks/linearizability/sequential-models.ts';
 import type { ClusterSource } from '../simulation/own-protocol/cluster-states.ts';
 import type { Assumptions } from '../simulation/own-protocol/definition.ts';
+import type { SimulatedProtocol } from '../simulation/system.ts';
 import type { Violation } from '../simulation/violation.ts';
 import type { DiskListener } from '../simulation/watch/disk-watch.ts';
 import type { Instrument } from '../simulation/watch/instrumented-program.ts';
@@ -167,4 +168,9 @@ export interface SmallOperation extends Asked {
 /** Returns the address of the client that performs the operation with this index. */
 export function clientOf(index: number): Address {
   return addressOf(CLIENTS, String(index));
+}
+
+/** A protocol with a hand-written model. The model checker derives the model of any other from its `defineProtocol`. */
+export interface ModelledProtocol extends SimulatedProtocol {
+  readonly model: SmallProtocol;
 }

@@ -5,9 +5,9 @@ import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/sup
 import { MODULE } from '../../cluster/programs/start-program.ts';
 import { showRecord } from '../../traces/show-record.ts';
 import { DRAWN_RULES, experiment } from './experiment.ts';
+import { loadProtocol } from './load-protocol.ts';
 import { isDefinedProtocol } from './own-protocol/define-protocol.ts';
 import { isMistake } from './own-protocol/mistakes.ts';
-import { loadProtocol } from './protocols/index.ts';
 import { inspectCommandFor } from './swarm/commands.ts';
 import { examine, failureOf } from './swarm/examine.ts';
 import { Violation } from './violation.ts';

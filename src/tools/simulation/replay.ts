@@ -14,8 +14,8 @@ import { type ExperimentRecord, recordedFaultsIn } from '../../traces/experiment
 import { TRACE } from '../../traces/read-trace.ts';
 import { type RunOutcome, type SimulatedRun, TRACE_VERSION, type Trace } from '../../traces/trace.ts';
 import { experiment, INSTRUMENTS, type RecordedExperiment } from './experiment.ts';
+import { loadProtocol } from './load-protocol.ts';
 import { unseededCallIn } from './own-protocol/unseeded.ts';
-import { loadProtocol } from './protocols/index.ts';
 import { outcomeOf } from './record.ts';
 import type { System } from './system.ts';
 import type { Instrument } from './watch/instrumented-program.ts';

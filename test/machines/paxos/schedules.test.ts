@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { PaxosSettings } from '../../../machines/paxos/settings.ts';
 import { kv, openKeyValueStore } from '../../../src/index.ts';
-import { createSimulatedCluster } from '../../../src/tools/simulation/index.ts';
+import { createSimulatedCluster } from '../../../src/simulation.ts';
 
 /** Starts a cluster in which every node has stored the value `old` of the key `a`. */
 async function startedCluster(nodes: number, settings: Partial<PaxosSettings> = {}) {

@@ -5,7 +5,7 @@ import { PROTOCOL_NAMES, type ProtocolName } from '../../../src/cluster/protocol
 import { TestWorld } from '../../../src/durable/testing/test-world.ts';
 import type { TestSystem } from '../../../src/durable/testing/types.ts';
 import { kv, openKeyValueStore } from '../../../src/index.ts';
-import { createSimulatedCluster } from '../../../src/tools/simulation/index.ts';
+import { createSimulatedCluster } from '../../../src/simulation.ts';
 
 /** Copies the disks of all nodes. Returns a function that puts the copies back. */
 function copyDisks(host: SimulatedHost): () => void {

@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { idempotencyKey } from 'synod/actor';
-import { createRecorder } from '../../../src/tools/simulation/protocols/actors/recorder/recorder-machine.ts';
+import { createRecorder } from '../../../src/protocols/durable/recorder/recorder-machine.ts';
 
 export const EFFECTS_FILE = 'effects.jsonl';
 

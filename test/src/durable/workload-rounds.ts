@@ -8,15 +8,11 @@ import { realClock } from '../../../actors/platform/real-time.ts';
 import {
   checkWhenSettled,
   type SettleLimits,
-} from '../../../src/tools/simulation/protocols/actors/recorder/check-history.ts';
-import { countSituations } from '../../../src/tools/simulation/protocols/actors/recorder/count-situations.ts';
-import {
-  History,
-  type Limits,
-  type Listener,
-} from '../../../src/tools/simulation/protocols/actors/recorder/history.ts';
-import { type ActorClient, Sender } from '../../../src/tools/simulation/protocols/actors/recorder/sender.ts';
-import { Workload } from '../../../src/tools/simulation/protocols/actors/recorder/workload.ts';
+} from '../../../src/protocols/durable/recorder/check-history.ts';
+import { countSituations } from '../../../src/protocols/durable/recorder/count-situations.ts';
+import { History, type Limits, type Listener } from '../../../src/protocols/durable/recorder/history.ts';
+import { type ActorClient, Sender } from '../../../src/protocols/durable/recorder/sender.ts';
+import { Workload } from '../../../src/protocols/durable/recorder/workload.ts';
 import { moduleBeside } from '../../files.ts';
 import { useSeed } from '../../seeds.ts';
 import { WAIT_MS_MAX } from '../../timeouts.ts';

@@ -1,4 +1,4 @@
-import { SIMULATED_PROTOCOLS } from '../../../src/tools/simulation/protocols/index.ts';
+import { SIMULATED_PROTOCOLS } from '../../../src/protocols/index.ts';
 
 /** A protocol whose every run fails with an unexpected error instead of a violation. */
 export const protocol = {

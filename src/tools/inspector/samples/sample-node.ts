@@ -1,18 +1,13 @@
-import type { NodeContents, ProbeReference } from '../../../../actors/core/inspection/probe.ts';
+import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { isSynodError } from '../../../../actors/support/errors.ts';
-import { samplePaxos } from './sample-paxos.ts';
-import { sampleRaft } from './sample-raft.ts';
-import { sampleTransactions } from './sample-transactions.ts';
-import { sampleVersions } from './sample-versions.ts';
-import type { ClusterSample, ElectionTimer, NodeSample, SampleKind } from './samples.ts';
+import type { ClusterSample, ElectionTimer, NodeSample } from './samples.ts';
 
-const SAMPLERS = {
-  raft: sampleRaft,
-  paxos: samplePaxos,
-  transactions: sampleTransactions,
-  versions: sampleVersions,
-};
+/** Reads the data of a protocol from a node. A node on another thread loads `module`, and calls its export `probe`. */
+export interface Sampler {
+  readonly module: string;
+  probe(contents: NodeContents): NodeSample;
+}
 
 /** What the delays of the built-in elections lead to. */
 const ELECTION_DELAYS = new Map([
@@ -23,26 +18,21 @@ const ELECTION_DELAYS = new Map([
   ['scoutingMs', 'gives up'],
 ]);
 
-/** Samples a node without its timer. @param kind Undefined for a user's protocol. */
-export function probe(contents: NodeContents, kind: SampleKind | undefined): NodeSample {
+/** Samples a node without its timer. @param read Returns the data of the protocol. */
+export function sampleNode(contents: NodeContents, read: () => Partial<NodeSample> = () => ({})): NodeSample {
   const isUp = contents.running !== undefined;
   try {
-    return { isUp, ...(kind && { [kind]: SAMPLERS[kind](contents) }) };
+    return { isUp, ...read() };
   } catch (error) {
     if (isSynodError(error)) return { isUp, isDamaged: true };
     throw error;
   }
 }
 
-/** Returns what a node's thread needs to call {@link probe}. */
-export function probeOf(kind: SampleKind): ProbeReference {
-  return { module: import.meta.url, options: kind };
-}
-
-export function sampleWorld(world: SimulatedHost, kind: SampleKind | undefined): ClusterSample {
+export function sampleWorld(world: SimulatedHost, sampler: Sampler | undefined): ClusterSample {
   const nodes = world.nodes.map((node) => {
     const contents = world.contentsOf(node);
-    return [node, { ...probe(contents, kind), timer: electionTimerOf(contents) }];
+    return [node, { ...(sampler?.probe ?? sampleNode)(contents), timer: electionTimerOf(contents) }];
   });
   return { atMs: world.clock.now(), nodes: Object.fromEntries(nodes) };
 }

@@ -3,29 +3,31 @@ import type { Cluster } from '../../../cluster/cluster.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
 import { NodeGroup } from '../../../cluster/node-group.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
-import { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
+import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
 import type { Actors } from '../../../durable/references/actors.ts';
+import { nameOfChoice } from '../../built-in-protocols.ts';
 import type { Prompt } from '../../shell/page-prompt.ts';
 import { pagePrompt } from '../../shell/page-prompt.ts';
 import { isLocal } from '../../shell/remedies.ts';
-import { type ProtocolView, programViewOf, viewOf } from '../protocol-views.ts';
+import { loadDisplay } from '../protocol-display.ts';
+import { programViewOf } from '../protocol-views.ts';
 import { LiveSession } from './live-session.ts';
 import { statusSource, statusViewOf } from './status-source.ts';
 
 const SAMPLED = 'on hosts, sampled states only';
 
 /** Creates an inspector session for a cluster that runs on threads, and for its `actors` if it hosts any. */
-export function liveClusterSession(
+export async function liveClusterSession(
   cluster: Cluster | TransactionCluster | EventualCluster,
   prompt: Prompt,
   actors?: Actors,
-): LiveSession {
-  const view = builtInViewOf(cluster);
+): Promise<LiveSession> {
+  const { view, sampler } = await loadDisplay(nameOfChoice(cluster));
   const names =
     actors === undefined
       ? { title: view.title, subtitle: 'live' }
       : { title: 'Actors', subtitle: `live, on ${view.title}` };
-  return new LiveSession({ introduction: { ...names, view }, cluster, prompt, actors });
+  return new LiveSession({ introduction: { ...names, view }, sampler, cluster, prompt, actors });
 }
 
 /** Creates an inspector session for a cluster of any protocol, with the commands of its shell. */
@@ -42,10 +44,12 @@ export async function anyClusterSession(cluster: AnyCluster): Promise<LiveSessio
       polled: isRemote ? cluster : undefined,
     });
   }
+  const display = await loadDisplay(nameOfChoice(cluster));
   if (NodeGroup.hasProcesses(cluster)) {
-    const view = builtInViewOf(cluster);
+    const { view, sampler } = display;
     return new LiveSession({
       introduction: { title: view.title, subtitle: SAMPLED, view },
+      sampler,
       cluster,
       prompt,
       polled: cluster,
@@ -53,12 +57,7 @@ export async function anyClusterSession(cluster: AnyCluster): Promise<LiveSessio
   }
   if (cluster.nodes.some((node) => NodeGroup.runsHere(cluster, node)))
     return liveClusterSession(cluster, prompt);
-  const view = statusViewOf(builtInViewOf(cluster).title);
+  const view = statusViewOf(display.view.title);
   const introduction = { title: view.title, subtitle: 'on hosts, status only', view };
   return new LiveSession({ introduction, cluster, prompt, polled: statusSource(cluster) });
-}
-
-function builtInViewOf(cluster: Cluster | TransactionCluster | EventualCluster): ProtocolView {
-  const isReplicated = cluster instanceof TransactionCluster && cluster.coordinator === 'replicated';
-  return viewOf(isReplicated ? 'paxos-commit' : cluster.protocol);
 }

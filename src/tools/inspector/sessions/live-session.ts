@@ -16,7 +16,7 @@ import type {
   PageOrder,
 } from '../messages.ts';
 import { orderText, perform } from '../orders.ts';
-import { probeOf } from '../samples/sample-node.ts';
+import type { Sampler } from '../samples/sample-node.ts';
 import type { ClusterSample, NodeSample } from '../samples/samples.ts';
 import { lookAtActor } from './look-at-actor.ts';
 import { type PolledSource, pollStates } from './polled-states.ts';
@@ -36,6 +36,7 @@ const PROBE_MS_MAX = 2000;
 export interface LiveSessionOptions {
   readonly introduction: Omit<Introduction, 'world' | 'charts' | 'prompt'>;
   readonly cluster: NodeGroup;
+  readonly sampler?: Sampler | undefined;
   readonly prompt?: Prompt;
   /** Set if the nodes cannot be traced, because they run in other processes. Their states are then sampled from this source. */
   readonly polled?: PolledSource | undefined;
@@ -89,14 +90,12 @@ export class LiveSession implements Session {
 
   /** Always samples the present. The disk of a node that is down is not opened, so it keeps its last sample. */
   async sample(): Promise<ClusterSample> {
-    const { cluster, introduction } = this.#options;
-    const kind = introduction.view.sampled;
+    const { cluster, sampler } = this.#options;
+    const probe = sampler && { module: sampler.module, options: undefined };
     const sampleOf = async (node: string): Promise<[string, NodeSample]> => {
       const sample =
-        kind &&
-        ((await withinTime(PROBE_MS_MAX, NodeGroup.probe(cluster, node, probeOf(kind)))) as
-          | NodeSample
-          | undefined);
+        probe &&
+        ((await withinTime(PROBE_MS_MAX, NodeGroup.probe(cluster, node, probe))) as NodeSample | undefined);
       if (sample !== undefined) this.#lastSamples.set(node, sample);
       return [
         node,

@@ -1,14 +1,14 @@
 import type { Trace } from '../../../traces/trace.ts';
 import type { EventTrace } from '../../model-checker/counterexamples/event-trace.ts';
-import { isDefinedProtocol } from '../../simulation/own-protocol/define-protocol.ts';
-import { loadProtocol } from '../../simulation/protocols/index.ts';
+import { loadProtocol } from '../../simulation/load-protocol.ts';
 import { rerun } from '../../simulation/replay.ts';
 import { isShown } from '../events.ts';
 import { History } from '../history.ts';
 import type { ClockStatus, Introduction, LookAnswer, LookRequest } from '../messages.ts';
 import { chartsOf } from '../protocol-charts.ts';
-import { programViewOf, viewOf } from '../protocol-views.ts';
-import { probe, sampleWorld } from '../samples/sample-node.ts';
+import { displayOf } from '../protocol-display.ts';
+import { programViewOf } from '../protocol-views.ts';
+import { type Sampler, sampleNode, sampleWorld } from '../samples/sample-node.ts';
 import type { ClusterSample, NodeSample } from '../samples/samples.ts';
 import type { Session } from './session.ts';
 
@@ -19,6 +19,7 @@ export class RecordedSession implements Session {
   readonly #trace: Trace;
   readonly #explored: EventTrace | undefined;
   #introduction: Promise<Introduction> | undefined;
+  #sampler: Sampler | undefined;
   #lastReplay: Promise<unknown> = Promise.resolve();
 
   /** @param explored Recovers the nodes of a trace that the simulator cannot replay. */
@@ -41,12 +42,9 @@ export class RecordedSession implements Session {
     const isRace = run.world === 'race';
     const protocol = isRace ? undefined : await loadProtocol(run.protocol).catch(() => undefined);
     const charts = isRace ? hosted(run.charts) : protocol === undefined ? {} : await chartsOf(protocol);
-    const hasUserMachines = Object.values(charts).some(({ isHosted }) => isHosted);
-    const roles = hasUserMachines ? [] : Object.keys(charts);
-    const view =
-      protocol && isDefinedProtocol(protocol)
-        ? programViewOf(protocol.name, roles)
-        : viewOf(protocol?.name ?? run.protocol, roles);
+    const { view, sampler } =
+      protocol === undefined ? { view: programViewOf(run.protocol, []) } : await displayOf(protocol);
+    this.#sampler = sampler;
     return {
       title: view.title,
       subtitle: file,
@@ -81,15 +79,17 @@ export class RecordedSession implements Session {
     const nodes: Record<string, NodeSample> = {};
     let sample: ClusterSample = { atMs: 0, nodes };
     if (run.world !== 'simulated') return sample;
-    const kind = (await this.introduce()).view.sampled;
+    await this.introduce();
+    const sampler = this.#sampler;
     await this.#inTurn<unknown>(at, signal, (until) =>
       this.#explored === undefined
         ? rerun(this.#trace, { until, selection: { actorsMax: 0 }, ...(signal && { signal }) }, (world) => {
             // The replay of another release's trace can be at another moment by then.
-            if (world.clock.now() === this.#trace.records[until - 1]?.atMs) sample = sampleWorld(world, kind);
+            if (world.clock.now() === this.#trace.records[until - 1]?.atMs)
+              sample = sampleWorld(world, sampler);
           })
         : this.#explored.contentsAfter(until, (node, contents) => {
-            nodes[node] = probe(contents, kind);
+            nodes[node] = (sampler?.probe ?? sampleNode)(contents);
           }),
     );
     return sample;

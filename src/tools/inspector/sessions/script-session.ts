@@ -7,10 +7,8 @@ import { runSteps } from '../../scenario/run-script.ts';
 import { parseScenario, type Scenario } from '../../scenario/scenario.ts';
 import { ScriptSimulator } from '../../scenario/script-simulator.ts';
 import { pagePrompt } from '../../shell/page-prompt.ts';
-import { loadDefinedProtocol } from '../../simulation/own-protocol/load-protocol.ts';
 import type { HistoryRecord, NarrationEvent, OrderEvent } from '../messages.ts';
-import { chartsOf } from '../protocol-charts.ts';
-import { type ProtocolView, programViewOf, viewOf } from '../protocol-views.ts';
+import { loadDisplay } from '../protocol-display.ts';
 import type { Simulation } from './simulated-run.ts';
 import { SimulatedSession } from './simulated-session.ts';
 
@@ -30,19 +28,16 @@ export async function scriptSession(
 ): Promise<SimulatedSession> {
   const scenario = parseScenario(file, content, protocol);
   const narration = narrationOf(content);
-  const view = await viewOfScenario(scenario);
+  const { view, sampler } = await loadDisplay(
+    scenario.kind === 'module' ? moduleUrlOf(scenario.protocol) : scenario.kind,
+  );
   const session = new SimulatedSession({
     introduction: { title: view.title, subtitle: basename(file), view, isScript: true },
+    sampler,
     make: (trace) => play(scenario, narration, trace),
   });
   await session.started;
   return session;
-}
-
-async function viewOfScenario({ kind, protocol }: Scenario): Promise<ProtocolView> {
-  if (kind !== 'module') return viewOf(kind);
-  const defined = await loadDefinedProtocol(moduleUrlOf(protocol));
-  return programViewOf(defined.name, Object.keys(await chartsOf(defined)));
 }
 
 async function play(

@@ -5,27 +5,28 @@ import { kv } from '../../../applications/key-value-store/application.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
 import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
+import { type ClusterProtocolName, choiceOf } from '../../built-in-protocols.ts';
 import type { Prompt } from '../../shell/page-prompt.ts';
 import { createSimulatedCluster } from '../../simulation/simulated-cluster.ts';
-import { viewOf } from '../protocol-views.ts';
+import { loadDisplay } from '../protocol-display.ts';
 import { SimulatedSession } from './simulated-session.ts';
 
-/** A protocol that the inspector can run as a simulated cluster. */
-export type InspectedProtocol = 'paxos' | 'raft' | '2pc' | 'paxos-commit' | 'eventual';
-
 export interface SimulatedClusterSessionOptions {
-  readonly protocol: InspectedProtocol;
+  readonly protocol: ClusterProtocolName;
   readonly nodes: number;
   readonly seed: number;
   readonly prompt: (cluster: Cluster | TransactionCluster | EventualCluster) => Prompt;
 }
 
 /** Creates a session for a simulated cluster whose only faults are those that the user injects. */
-export function simulatedClusterSession(options: SimulatedClusterSessionOptions): SimulatedSession {
+export async function simulatedClusterSession(
+  options: SimulatedClusterSessionOptions,
+): Promise<SimulatedSession> {
   const { protocol, seed, prompt } = options;
-  const view = viewOf(protocol);
+  const { view, sampler } = await loadDisplay(protocol);
   return new SimulatedSession({
     introduction: { title: view.title, subtitle: `seed ${seed}`, view },
+    sampler,
     make: (trace) => {
       const { cluster, world } = clusterOf(options, trace);
       void cluster.start().catch(() => {});
@@ -40,14 +41,13 @@ function clusterOf(
 ): { readonly cluster: Cluster | TransactionCluster | EventualCluster; readonly world: SimulatedHost } {
   // The inspector shows heartbeats.
   const world = { nodes, seed, trace, skipIdle: false };
-  switch (protocol) {
+  const choice = choiceOf(protocol);
+  switch (choice.protocol) {
     case 'eventual':
-      return createSimulatedCluster({ ...world, protocol });
+      return createSimulatedCluster({ ...world, ...choice });
     case '2pc':
-      return createSimulatedCluster({ ...world, protocol });
-    case 'paxos-commit':
-      return createSimulatedCluster({ ...world, protocol: '2pc', coordinator: 'replicated' });
+      return createSimulatedCluster({ ...world, ...choice });
     default:
-      return createSimulatedCluster({ ...world, protocol, application: [kv, chatroom, chatService] });
+      return createSimulatedCluster({ ...world, ...choice, application: [kv, chatroom, chatService] });
   }
 }

@@ -1,8 +1,7 @@
 import { pagePrompt } from '../../shell/page-prompt.ts';
 import type { DefinedProtocol } from '../../simulation/own-protocol/define-protocol.ts';
 import { ProgramSystem } from '../../simulation/own-protocol/program-system.ts';
-import { chartsOf } from '../protocol-charts.ts';
-import { programViewOf } from '../protocol-views.ts';
+import { displayOf } from '../protocol-display.ts';
 import { SimulatedSession } from './simulated-session.ts';
 
 /**
@@ -15,7 +14,7 @@ export async function simulatedProgramSession(
   seed: number,
   size: number = protocol.sizes({})[0]!,
 ): Promise<SimulatedSession> {
-  const view = programViewOf(protocol.name, Object.keys(await chartsOf(protocol)));
+  const { view } = await displayOf(protocol);
   const nodes = Array.from({ length: size }, (_, node) => String(node));
   return new SimulatedSession({
     introduction: { title: view.title, subtitle: `seed ${seed}`, view },

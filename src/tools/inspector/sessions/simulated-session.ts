@@ -8,13 +8,14 @@ import type {
   LookRequest,
   PageOrder,
 } from '../messages.ts';
-import { sampleWorld } from '../samples/sample-node.ts';
+import { type Sampler, sampleWorld } from '../samples/sample-node.ts';
 import type { ClusterSample } from '../samples/samples.ts';
 import type { Session } from './session.ts';
 import { type MakeSimulation, type PastOrder, Run } from './simulated-run.ts';
 
 export interface SimulatedSessionOptions {
   readonly introduction: Omit<Introduction, 'world' | 'charts' | 'prompt'>;
+  readonly sampler?: Sampler | undefined;
   readonly make: MakeSimulation;
 }
 
@@ -113,7 +114,7 @@ export class SimulatedSession implements Session {
   sample(at?: number, signal?: AbortSignal): Promise<ClusterSample> {
     return this.#enqueue(async () => {
       signal?.throwIfAborted();
-      return sampleWorld((await this.#runAt(at)).simulation.world, this.#options.introduction.view.sampled);
+      return sampleWorld((await this.#runAt(at)).simulation.world, this.#options.sampler);
     });
   }
 

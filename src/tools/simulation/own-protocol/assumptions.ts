@@ -1,6 +1,6 @@
 import { BadOptionError } from '../../../errors.ts';
+import { COMMON_FAULTS, FILE_LOSSES } from '../experiment-defaults.ts';
 import type { FaultName } from '../faults/index.ts';
-import { COMMON_FAULTS, FILE_LOSSES } from '../protocols/experiment-defaults.ts';
 import type { ProtocolDefinition } from './definition.ts';
 
 /** The other faults need to know when a protocol can afford to lose a node's files, or how it changes members. */

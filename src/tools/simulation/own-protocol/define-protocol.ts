@@ -14,7 +14,7 @@ import {
 import { PROGRAM_RULES } from '../../../cluster/programs/start-program.ts';
 import { BadOptionError } from '../../../errors.ts';
 import { MODEL } from '../../checks/linearizability/sequential-models.ts';
-import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
+import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { SimulatedProtocol, SystemOptions } from '../system.ts';
 import { faultsOf, SUPPORTED_FAULTS } from './assumptions.ts';
 import type { Assumptions, ProtocolDefinition } from './definition.ts';

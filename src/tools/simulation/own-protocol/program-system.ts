@@ -5,7 +5,7 @@ import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import { excerpt } from '../../../support/text.ts';
 import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
-import { RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
+import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { System, SystemOptions } from '../system.ts';
 import { expectOk, type Violation } from '../violation.ts';
 import { instrumentedProgram } from '../watch/instrumented-program.ts';

@@ -4,7 +4,7 @@ import { pause } from '../../../../actors/core/world.ts';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import type { ProgramCluster, RequestOptions } from '../../../cluster/programs/program-cluster.ts';
-import { CLIENTS_DEFAULT, RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
+import { CLIENTS_DEFAULT, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { AbandonableOperation } from './abandonable-operation.ts';
 import { CallRecorder } from './call-recorder.ts';
 import type { ClientExchange, ProtocolDefinition, WorkloadClient } from './definition.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { readTrace } from '../../../traces/read-trace.ts';
-import { loadProtocol } from '../protocols/index.ts';
+import { loadProtocol } from '../load-protocol.ts';
 import { recordExperiment } from '../record.ts';
 import type { SwarmSettings } from '../swarm/swarm.ts';
 import type { Instrument } from '../watch/instrumented-program.ts';

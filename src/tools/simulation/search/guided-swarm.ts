@@ -1,7 +1,7 @@
 import { threadFile } from '../../../../actors/platform/worker-threads.ts';
 import { STORM_MS } from '../experiment.ts';
 import type { FaultName } from '../faults/index.ts';
-import { loadProtocol } from '../protocols/index.ts';
+import { loadProtocol } from '../load-protocol.ts';
 import { throwMistake } from '../swarm/examine.ts';
 import { endingSignal, simulationThreads } from '../swarm/simulation-threads.ts';
 import type { SwarmSettings } from '../swarm/swarm.ts';

@@ -1,4 +1,4 @@
-import { loadProtocol } from '../protocols/index.ts';
+import { loadProtocol } from '../load-protocol.ts';
 import type { SwarmSettings } from '../swarm/swarm.ts';
 import { type Examined, examineSchedule, type Schedule } from './schedule.ts';
 

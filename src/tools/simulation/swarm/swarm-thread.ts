@@ -1,4 +1,4 @@
-import { loadProtocol } from '../protocols/index.ts';
+import { loadProtocol } from '../load-protocol.ts';
 import { examine, type Verdict } from './examine.ts';
 import type { SeedTask } from './swarm.ts';
 

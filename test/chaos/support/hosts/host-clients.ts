@@ -5,9 +5,9 @@ import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import { chatQuery, chatroom } from '../../../../src/applications/chatroom/application.ts';
 import { kv, kvQuery } from '../../../../src/applications/key-value-store/application.ts';
 import { connectCluster } from '../../../../src/cluster/connect-cluster.ts';
+import { ledger } from '../../../../src/protocols/replicated-log/ledger.ts';
+import { Workload } from '../../../../src/protocols/replicated-log/workload.ts';
 import { type Call, type EndCall, HistoryRecorder } from '../../../../src/tools/checks/index.ts';
-import { ledger } from '../../../../src/tools/simulation/protocols/replicated-log/ledger.ts';
-import { Workload } from '../../../../src/tools/simulation/protocols/replicated-log/workload.ts';
 import { MovingKeys } from '../moving-keys.ts';
 import type { ClientRequest, ClientResponses, ClientSettings } from './messages.ts';
 

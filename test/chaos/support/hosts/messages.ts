@@ -1,6 +1,6 @@
+import type { Author } from '../../../../src/protocols/replicated-log/invariants/exactly-once-in-order.ts';
+import type { LedgerEntry } from '../../../../src/protocols/replicated-log/ledger.ts';
 import type { HistoryEvent } from '../../../../src/tools/checks/index.ts';
-import type { Author } from '../../../../src/tools/simulation/invariants/replicated-log/exactly-once-in-order.ts';
-import type { LedgerEntry } from '../../../../src/tools/simulation/protocols/replicated-log/ledger.ts';
 
 /** Settings for the client process of a host. */
 export interface ClientSettings {

@@ -8,7 +8,7 @@ import type { Gateway } from '../../../../src/client/gateway.ts';
 import { readSnapshot } from '../../../../src/cluster/backup/read-snapshot.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { kv, openKeyValueStore } from '../../../../src/index.ts';
-import { createSimulatedCluster } from '../../../../src/tools/simulation/index.ts';
+import { createSimulatedCluster } from '../../../../src/simulation.ts';
 
 const VALUES = 4;
 /** Each value fills one piece. */

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { simulateCommand } from '../../../../src/cli/commands/simulate-command.ts';
 import { UsageError } from '../../../../src/support/exit-status.ts';
-import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/simulation/protocols/index.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/built-in-protocols.ts';
 import { moduleBeside } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import { ended, Workplace } from '../synod-process.ts';

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { TransactionClient } from '../../../../src/client/transactions/transaction-client.ts';
 import type { CoordinatorKind } from '../../../../src/cluster/transactions/transaction-cluster.ts';
-import { TransactionRoles } from '../../../../src/tools/simulation/protocols/transactions/transaction-protocol.ts';
-import { WatchedTransactions } from '../../../../src/tools/simulation/protocols/transactions/watched-transactions.ts';
+import { TransactionRoles } from '../../../../src/protocols/transactions/transaction-protocol.ts';
+import { WatchedTransactions } from '../../../../src/protocols/transactions/watched-transactions.ts';
 import { Runner } from '../../../../src/tools/simulation/runner.ts';
 
 class Stage implements AsyncDisposable {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { stateOf } from '../../../../src/cluster/metrics/node-state.ts';
+import { createSimulatedCluster } from '../../../../src/simulation.ts';
 import { printStatus, statusOf } from '../../../../src/tools/shell/status.ts';
-import { createSimulatedCluster } from '../../../../src/tools/simulation/index.ts';
 import type { SimulatedEventualClusterOptions } from '../../../../src/tools/simulation/simulated-cluster.ts';
 import { driverOf } from '../../../drive.ts';
 import { codeOf } from '../../../errors.ts';

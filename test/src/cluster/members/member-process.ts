@@ -2,7 +2,7 @@
 // when stdin closes.
 import { writeSync } from 'node:fs';
 import { chatroom, createActorSystem, joinCluster, kv } from 'synod';
-import { ledger } from '../../../../src/tools/simulation/protocols/replicated-log/ledger.ts';
+import { ledger } from '../../../../src/protocols/replicated-log/ledger.ts';
 
 const { machines, actorSettings, dataDir, ...options } = JSON.parse(process.argv[2]!);
 process.stdin.once('end', () => process.exit()).resume();

@@ -1,7 +1,7 @@
 import { pause } from '../../../../actors/core/world.ts';
 import type { StepContext, StepOptions } from '../../../../src/durable/logic/index.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
-import type { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import type { PostgresWorld } from '../../../../src/protocols/durable/worlds/postgres-world.ts';
 import { moduleBeside } from '../../../files.ts';
 import { type WorldOptions, worldOf } from '../combinations/worlds.ts';
 

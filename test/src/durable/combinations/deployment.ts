@@ -1,10 +1,7 @@
 import { pause } from '../../../../actors/core/world.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
-import type {
-  ActorWorld,
-  Backup,
-} from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
-import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import type { ActorWorld, Backup } from '../../../../src/protocols/durable/worlds/actor-world.ts';
+import { PostgresWorld } from '../../../../src/protocols/durable/worlds/postgres-world.ts';
 import { moduleBeside } from '../../../files.ts';
 import { type Facts, Ledger, queueOf } from './ledger.ts';
 import type { Scenario } from './scenarios.ts';

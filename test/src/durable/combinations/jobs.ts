@@ -1,7 +1,7 @@
 import { pause } from '../../../../actors/core/world.ts';
 import { placeAmong } from '../../../../src/durable/messages/placement.ts';
-import { SimulatedTransaction } from '../../../../src/tools/simulation/protocols/actors/postgres/simulated-transaction.ts';
-import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import { SimulatedTransaction } from '../../../../src/protocols/durable/postgres/simulated-transaction.ts';
+import { PostgresWorld } from '../../../../src/protocols/durable/worlds/postgres-world.ts';
 import { type Deployment, WAIT } from './deployment.ts';
 import type { EntryInput } from './job-machines.ts';
 import type { Ledger } from './ledger.ts';

@@ -1,18 +1,12 @@
 import type { AnyStateMachine } from 'xstate';
 import type { ProcessLimits } from '../../../../src/durable/settings.ts';
-import type { Rollout } from '../../../../src/tools/simulation/protocols/actors/deploys/rollout.ts';
-import {
-  type ActorExperimentSettings,
-  settingsOf,
-} from '../../../../src/tools/simulation/protocols/actors/settings.ts';
-import {
-  type ActorWorld,
-  CLIENT_CODE,
-} from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
-import { DurableWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/durable-world.ts';
-import { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
-import { ReplicatedWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/replicated-world.ts';
-import { raftLog } from '../../../../src/tools/simulation/protocols/raft/raft.ts';
+import type { Rollout } from '../../../../src/protocols/durable/deploys/rollout.ts';
+import { type ActorExperimentSettings, settingsOf } from '../../../../src/protocols/durable/settings.ts';
+import { type ActorWorld, CLIENT_CODE } from '../../../../src/protocols/durable/worlds/actor-world.ts';
+import { DurableWorld } from '../../../../src/protocols/durable/worlds/durable-world.ts';
+import { PostgresWorld } from '../../../../src/protocols/durable/worlds/postgres-world.ts';
+import { ReplicatedWorld } from '../../../../src/protocols/durable/worlds/replicated-world.ts';
+import { raftLog } from '../../../../src/protocols/raft/simulation.ts';
 
 export type Mode = 'durable' | 'postgres' | 'raft';
 

@@ -1,8 +1,8 @@
 import { createMachine } from 'xstate';
 import { fromSteps, type Steps } from '../../../../src/durable/logic/index.ts';
-import { environmentsOf } from '../../../../src/tools/simulation/protocols/actors/simulated-machines.ts';
+import { environmentsOf } from '../../../../src/protocols/durable/simulated-machines.ts';
 
-export { patient } from '../../../../src/tools/simulation/protocols/actors/fleet/fleet-machines.ts';
+export { patient } from '../../../../src/protocols/durable/fleet/fleet-machines.ts';
 
 export const MACHINES_URL: string = import.meta.url;
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { PatientEvent } from '../../../../src/tools/simulation/protocols/actors/fleet/fleet-machines.ts';
+import type { PatientEvent } from '../../../../src/protocols/durable/fleet/fleet-machines.ts';
 import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { type Mode, NO_TIMEOUT, open } from './virtual-world.ts';
 

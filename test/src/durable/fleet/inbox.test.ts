@@ -3,7 +3,7 @@ import type { InboxRow } from '../../../../src/durable/backends/fleet/database.t
 import { ShardInbox } from '../../../../src/durable/backends/fleet/exchange/inbox.ts';
 import type { ActorKey } from '../../../../src/durable/messages/addresses.ts';
 import type { InboxScope } from '../../../../src/durable/shard/backend.ts';
-import { Tables } from '../../../../src/tools/simulation/protocols/actors/postgres/tables.ts';
+import { Tables } from '../../../../src/protocols/durable/postgres/tables.ts';
 import fc from '../../../fast-check.ts';
 
 type Row = InboxRow & { readonly key: ActorKey };

@@ -12,7 +12,7 @@ import { FolderCopy } from '../../../../src/durable/stored/folder-copy.ts';
 import { replicatedJournals } from '../../../../src/durable/stored/replicated-journals.ts';
 import type { TestSystem } from '../../../../src/durable/testing/index.ts';
 import { TestWorld } from '../../../../src/durable/testing/test-world.ts';
-import { storedShardOn } from '../../../../src/tools/simulation/protocols/actors/worlds/stored-shard.ts';
+import { storedShardOn } from '../../../../src/protocols/durable/worlds/stored-shard.ts';
 import { codeOf } from '../../../errors.ts';
 import fc from '../../../fast-check.ts';
 import { moduleBeside } from '../../../files.ts';

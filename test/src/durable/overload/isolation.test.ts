@@ -7,9 +7,9 @@ import { StoredWaiters } from '../../../../src/durable/shard/limiter/stored-wait
 import { UnloadedMailboxes } from '../../../../src/durable/shard/state/unloaded-mailboxes.ts';
 import { WakeUps } from '../../../../src/durable/shard/timers/wake-ups.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
-import { SimulatedTransaction } from '../../../../src/tools/simulation/protocols/actors/postgres/simulated-transaction.ts';
-import type { ActorWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
-import type { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import { SimulatedTransaction } from '../../../../src/protocols/durable/postgres/simulated-transaction.ts';
+import type { ActorWorld } from '../../../../src/protocols/durable/worlds/actor-world.ts';
+import type { PostgresWorld } from '../../../../src/protocols/durable/worlds/postgres-world.ts';
 import { moduleBeside } from '../../../files.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { type Mode, useMachines, worldOf } from '../combinations/worlds.ts';

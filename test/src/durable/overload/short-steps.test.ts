@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { pause } from '../../../../actors/core/world.ts';
 import { Streams } from '../../../../src/durable/shard/responses/streams.ts';
 import type { ActorSystem } from '../../../../src/index.ts';
-import type { PostgresWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/postgres-world.ts';
+import type { PostgresWorld } from '../../../../src/protocols/durable/worlds/postgres-world.ts';
 import { moduleBeside } from '../../../files.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { useMachines, worldOf } from '../combinations/worlds.ts';

@@ -9,7 +9,7 @@ import {
 import { schemaSql } from '../../../../src/durable/backends/postgres/sql/schema.ts';
 import { inboxWriter } from '../../../../src/durable/backends/postgres/sql/transactions.ts';
 import type { ActorKey } from '../../../../src/durable/messages/addresses.ts';
-import { Tables } from '../../../../src/tools/simulation/protocols/actors/postgres/tables.ts';
+import { Tables } from '../../../../src/protocols/durable/postgres/tables.ts';
 import fc from '../../../fast-check.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';

@@ -3,11 +3,11 @@ import { expect } from 'chai';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { chartOf } from '../../../../actors/core/inspection/chart.ts';
 import { watchdog } from '../../../../machines/shared/watchdog.ts';
+import { SIMULATED_PROTOCOLS } from '../../../../src/protocols/index.ts';
 import { toDot } from '../../../../src/tools/inspector/drawing/to-dot.ts';
 import { toMermaid } from '../../../../src/tools/inspector/drawing/to-mermaid.ts';
 import { toSvg } from '../../../../src/tools/inspector/drawing/to-svg.ts';
 import { chartsOf } from '../../../../src/tools/inspector/protocol-charts.ts';
-import { SIMULATED_PROTOCOLS } from '../../../../src/tools/simulation/protocols/index.ts';
 import { ROOT } from '../../../files.ts';
 
 const FOLDER = new URL('docs/charts/', ROOT);

@@ -55,7 +55,12 @@ describe('the Cluster view', () => {
   after(() => browser?.close());
 
   it('shows each lesson of the list, whole and legible, and follows the way back', async () => {
-    const session = simulatedClusterSession({ protocol: 'raft', nodes: 3, seed: 1, prompt: pagePrompt });
+    const session = await simulatedClusterSession({
+      protocol: 'raft',
+      nodes: 3,
+      seed: 1,
+      prompt: pagePrompt,
+    });
     await using inspector = await InspectorServer.open(session);
     const { page, faults } = await openPage(browser!, inspector.url);
     for (const [title, clicks, text] of STOPS) {

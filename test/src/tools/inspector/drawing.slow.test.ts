@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { type Chart, chartOf } from '../../../../actors/core/inspection/chart.ts';
+import { SIMULATED_PROTOCOLS } from '../../../../src/protocols/index.ts';
 import { candidatesOf, largestIn } from '../../../../src/tools/inspector/drawing/candidates.ts';
 import type { Engine } from '../../../../src/tools/inspector/drawing/engine.ts';
 import { scaleToFit } from '../../../../src/tools/inspector/drawing/geometry.ts';
@@ -7,7 +8,6 @@ import { bestFit, layoutsOf } from '../../../../src/tools/inspector/drawing/layo
 import { localEngine as engine } from '../../../../src/tools/inspector/drawing/local-engine.ts';
 import type { Detail, Measure } from '../../../../src/tools/inspector/drawing/text.ts';
 import { chartsOf } from '../../../../src/tools/inspector/protocol-charts.ts';
-import { SIMULATED_PROTOCOLS } from '../../../../src/tools/simulation/protocols/index.ts';
 import { SPECIMENS } from '../../durable/nodes/specimens/index.ts';
 import { faultsOf } from './drawing-faults.ts';
 import * as drawn from './drawn-machines.ts';

@@ -64,7 +64,7 @@ describe('the panels of the inspector', () => {
 
   for (const protocol of ['paxos', 'raft', '2pc', 'paxos-commit', 'eventual'] as const) {
     it(`break no word and overflow nowhere for ${protocol}`, async () => {
-      const session = simulatedClusterSession({ protocol, nodes: 3, seed: 1, prompt: pagePrompt });
+      const session = await simulatedClusterSession({ protocol, nodes: 3, seed: 1, prompt: pagePrompt });
       await expectLegible(protocol, session, async (page) => {
         // Between two transactions, the opening role has no actor with a context.
         if (protocol === '2pc')

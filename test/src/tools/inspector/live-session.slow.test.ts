@@ -38,7 +38,7 @@ describe('LiveSession', () => {
       application: kv,
       journal: 'memory',
     });
-    await using session = liveClusterSession(cluster, pagePrompt(cluster));
+    await using session = await liveClusterSession(cluster, pagePrompt(cluster));
     const { world, charts } = await session.introduce();
     expect(world).to.equal('threads');
     expect(charts).to.have.property('server');
@@ -59,7 +59,7 @@ describe('LiveSession', () => {
       .from(session.history.first, Number.POSITIVE_INFINITY)
       .map(({ atMs }) => atMs);
     expect(times).to.deep.equal(times.toSorted((one, other) => one - other));
-    await using later = liveClusterSession(cluster, pagePrompt(cluster));
+    await using later = await liveClusterSession(cluster, pagePrompt(cluster));
     await cluster.crash(0);
     later.watched(true);
     await recordIn(later, (record) => record.event === 'crash' && record.node === '0');

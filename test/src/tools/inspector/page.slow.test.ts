@@ -99,7 +99,12 @@ describe('the inspector page', () => {
   after(() => browser?.close());
 
   it('shows the elected leader, its successor after a crash, and the first leader again after stepping back', async () => {
-    const session = simulatedClusterSession({ protocol: 'raft', nodes: 3, seed: SEED, prompt: pagePrompt });
+    const session = await simulatedClusterSession({
+      protocol: 'raft',
+      nodes: 3,
+      seed: SEED,
+      prompt: pagePrompt,
+    });
     await using inspector = await InspectorServer.open(session);
     const { page, faults } = await openPage(browser!, inspector.url);
     await button(page, 'server').click();

@@ -3,7 +3,7 @@ import { createCluster, kv } from 'synod';
 import { openInspector } from 'synod/inspector';
 import { createMachine } from 'xstate';
 import type { Browser, Page } from '../../../../fixtures/browser/index.ts';
-import { viewOf } from '../../../../src/tools/inspector/protocol-views.ts';
+import { loadDisplay } from '../../../../src/tools/inspector/protocol-display.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
 import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../../../src/tools/inspector/sessions/simulated-program-session.ts';
@@ -58,7 +58,7 @@ describe('the chart of a role', () => {
   ] as const)
     it(`opens whole and legible for ${protocol}`, async () => {
       await using inspector = await InspectorServer.open(
-        simulatedClusterSession({ protocol, nodes: 3, seed: 1, prompt: pagePrompt }),
+        await simulatedClusterSession({ protocol, nodes: 3, seed: 1, prompt: pagePrompt }),
       );
       const { page, faults } = await openPage(browser!, inspector.url);
       await choose(page, role);
@@ -79,7 +79,12 @@ describe('the chart of a role', () => {
     let inspector: InspectorServer;
     let page: Page;
     beforeEach(async () => {
-      const session = simulatedClusterSession({ protocol: 'paxos', nodes: 3, seed: 1, prompt: pagePrompt });
+      const session = await simulatedClusterSession({
+        protocol: 'paxos',
+        nodes: 3,
+        seed: 1,
+        prompt: pagePrompt,
+      });
       inspector = await InspectorServer.open(session);
       ({ page } = await openPage(browser!, inspector.url));
       await page.addInitScript(COUNT_LAYOUTS);
@@ -120,7 +125,7 @@ describe('the chart of a role', () => {
 
   it('folds the states for recovery until a node enters them, and keeps a finished scout', async () => {
     const session = new SimulatedSession({
-      introduction: { title: 'Paxos', subtitle: '', view: viewOf('paxos') },
+      introduction: { title: 'Paxos', subtitle: '', view: (await loadDisplay('paxos')).view },
       make(trace) {
         const made = createSimulatedCluster({
           protocol: 'paxos',
@@ -167,7 +172,7 @@ describe('the chart of a role', () => {
 
   it('keeps its highlights and tokens through each change of detail and size', async () => {
     await using inspector = await InspectorServer.open(
-      simulatedClusterSession({ protocol: '2pc', nodes: 3, seed: 1, prompt: pagePrompt }),
+      await simulatedClusterSession({ protocol: '2pc', nodes: 3, seed: 1, prompt: pagePrompt }),
     );
     const { page } = await openPage(browser!, inspector.url);
     await choose(page, 'coordinator');

@@ -4,9 +4,9 @@ import { unpack } from '../../../../actors/encoding/codec.ts';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { chatroom } from '../../../../src/applications/chatroom/application.ts';
 import { kv } from '../../../../src/applications/key-value-store/application.ts';
-import { viewOf } from '../../../../src/tools/inspector/protocol-views.ts';
-import { contextOf } from '../../../../src/tools/inspector/samples/reading.ts';
-import { probe } from '../../../../src/tools/inspector/samples/sample-node.ts';
+import { probe } from '../../../../src/protocols/eventual/sampler.ts';
+import { contextOf } from '../../../../src/protocols/shared/sampling.ts';
+import { loadDisplay } from '../../../../src/tools/inspector/protocol-display.ts';
 import type { ClusterSample, NodeSample } from '../../../../src/tools/inspector/samples/samples.ts';
 import { RecordedSession } from '../../../../src/tools/inspector/sessions/recorded-session.ts';
 import { SimulatedSession } from '../../../../src/tools/inspector/sessions/simulated-session.ts';
@@ -79,7 +79,7 @@ function expectJournal(
       expect(bytes.includes(text), text).to.equal(true);
     // Only a recovery can say which of the records are superseded.
     const { journal, store } = world.contentsOf(node);
-    expect(versions.keys).to.deep.equal(probe({ journal, store }, 'versions').versions!.keys);
+    expect(versions.keys).to.deep.equal(probe({ journal, store }).versions!.keys);
   }
 }
 
@@ -87,11 +87,13 @@ describe('the data of the Cluster view', () => {
   for (const [protocol, options] of Object.entries(OPTIONS)) {
     it(`equals the journals of ${protocol} at random moments, also after going back in time`, async () => {
       const withValues = new Set<boolean>();
+      const { view, sampler } = await loadDisplay(protocol);
       for (const seed of seeds(20, 200)) {
         const random = seededRandom(seed);
         let world!: SimulatedHost;
         await using session = new SimulatedSession({
-          introduction: { title: '', subtitle: '', view: viewOf(protocol) },
+          introduction: { title: '', subtitle: '', view },
+          sampler,
           make(trace) {
             const made = createSimulatedCluster({
               ...options,
@@ -163,7 +165,8 @@ describe('the data of the Cluster view', () => {
       const { node, atMs } = records[at] as { node: string; atMs: number };
       const sample = await session.sample(at);
       expect(sample.atMs).to.equal(atMs);
-      expect(sample.nodes[node]).to.include({ isUp: false }).and.to.have.property(viewOf(protocol).sampled!);
+      const { view } = await loadDisplay(protocol);
+      expect(sample.nodes[node]).to.include({ isUp: false }).and.to.have.property(view.sampled!);
       expect((await session.sample(10)).nodes[node]).to.include({ isUp: true });
     });
   }

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { History } from '../../../../src/tools/inspector/history.ts';
 import type { PageOrder } from '../../../../src/tools/inspector/messages.ts';
-import { viewOf } from '../../../../src/tools/inspector/protocol-views.ts';
+import { programViewOf } from '../../../../src/tools/inspector/protocol-views.ts';
 import { InspectorServer } from '../../../../src/tools/inspector/server.ts';
 import type { Session } from '../../../../src/tools/inspector/sessions/session.ts';
 
@@ -18,7 +18,7 @@ class StubSession implements Session {
       title: '<b>',
       subtitle: '',
       world: 'recorded',
-      view: viewOf('x'),
+      view: programViewOf('x', []),
       charts: {},
       prompt: [],
     } as const;

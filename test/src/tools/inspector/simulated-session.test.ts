@@ -27,8 +27,8 @@ async function nextLeader(session: SimulatedSession): Promise<{ node: string; at
 
 describe('SimulatedSession', () => {
   it('starts paused, and produces the same history for the same seed and orders', async () => {
-    await using session = raft(7);
-    await using again = raft(7);
+    await using session = await raft(7);
+    await using again = await raft(7);
     await session.introduce();
     expect(session.clock).to.deep.equal({ nowMs: 0, speed: 0 });
     const first = await nextLeader(session);
@@ -43,7 +43,7 @@ describe('SimulatedSession', () => {
   });
 
   it('delivers an in-flight message next or drops it on request', async () => {
-    await using session = raft(7);
+    await using session = await raft(7);
     const votes = () =>
       recordsOf(session).filter(
         (record) => record.event === 'send' && record.messages.some((type) => type === 'requestVote'),
@@ -68,7 +68,7 @@ describe('SimulatedSession', () => {
   });
 
   it('returns a hint when no state changes for 2 s of virtual time', async () => {
-    await using session = raft(7);
+    await using session = await raft(7);
     await nextLeader(session);
     expect(await session.order({ do: 'next', role: 'replica' })).to.equal(undefined);
     let hint: string | undefined;
@@ -78,7 +78,7 @@ describe('SimulatedSession', () => {
   });
 
   it('provides its charts and prompt commands in the introduction', async () => {
-    await using session = raft(1);
+    await using session = await raft(1);
     const { charts, prompt, world } = await session.introduce();
     expect(Object.keys(charts)).to.include.members(['server', 'replica']);
     expect(prompt.map(({ name }) => name)).to.include.members(['set', 'get', 'transfer']);
@@ -86,7 +86,7 @@ describe('SimulatedSession', () => {
   });
 
   it('runs prompt commands as time advances and records their outcomes', async () => {
-    await using session = raft(7);
+    await using session = await raft(7);
     await nextLeader(session);
     await session.order({ do: 'prompt', line: 'set colour blue' });
     await session.order({ do: 'prompt', line: 'no such command' });
@@ -100,7 +100,7 @@ describe('SimulatedSession', () => {
   });
 
   it('returns actor contexts for any past moment', async () => {
-    await using session = raft(7);
+    await using session = await raft(7);
     const { node } = await nextLeader(session);
     const before = session.history.end - 1;
     await session.order({ do: 'crash', node });
@@ -120,7 +120,7 @@ describe('SimulatedSession', () => {
   });
 
   it('rewinds to a past moment and continues with different events', async () => {
-    await using session = raft(7);
+    await using session = await raft(7);
     await nextLeader(session);
     const moment = session.history.end - 1;
     const past = recordsOf(session);

@@ -74,7 +74,12 @@ describe('"Open in Stately"', () => {
   it('sends every chart and state to a page that connects a minute late or again, follows the run, and keeps to its origin', async () => {
     using site = await serveReceiver();
     using otherSite = await serveReceiver();
-    const session = simulatedClusterSession({ protocol: 'paxos', nodes: 3, seed: 1, prompt: pagePrompt });
+    const session = await simulatedClusterSession({
+      protocol: 'paxos',
+      nodes: 3,
+      seed: 1,
+      prompt: pagePrompt,
+    });
     await using inspector = await InspectorServer.open(session, { stately: site.url });
     const { page, faults } = await openPage(browser!, inspector.url);
     const caughtUp = () => page.locator(`input[type=range][max="${session.history.end}"]`).waitFor();

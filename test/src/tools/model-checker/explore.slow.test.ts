@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { forRaft } from '../../../../src/protocols/shared/instruments.ts';
+import { SMALL_PROTOCOL_NAMES } from '../../../../src/tools/built-in-protocols.ts';
 import {
   type Explored,
   exploreSmallWorld,
   replaySmallWorld,
-  SMALL_PROTOCOL_NAMES,
   type SmallWorldSettings,
 } from '../../../../src/tools/model-checker/index.ts';
-import { forRaft } from '../../../../src/tools/simulation/protocols/instruments.ts';
 import { ROOT } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
 import { plantedBug } from '../simulation/support/planted-bugs.ts';

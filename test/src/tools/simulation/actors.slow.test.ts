@@ -1,6 +1,6 @@
 import { expect } from 'chai';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 import { type Counts, reachSituations } from './support/seek-seeds.ts';
 

@@ -1,7 +1,7 @@
 import type { CallKeys } from '../../../../src/durable/shard/delivery/call-keys.ts';
 import type { KeyRecords } from '../../../../src/durable/shard/storage/key-records.ts';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { kv, openKeyValueStore } from '../../../../src/index.ts';
-import { createSimulatedCluster } from '../../../../src/tools/simulation/index.ts';
+import { createSimulatedCluster } from '../../../../src/simulation.ts';
 
 type Link = readonly [from: number, to: number];
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { TransactionRoles } from '../../../../src/tools/simulation/protocols/transactions/transaction-protocol.ts';
-import { WatchedTransactions } from '../../../../src/tools/simulation/protocols/transactions/watched-transactions.ts';
+import { TransactionRoles } from '../../../../src/protocols/transactions/transaction-protocol.ts';
+import { WatchedTransactions } from '../../../../src/protocols/transactions/watched-transactions.ts';
 import { Runner } from '../../../../src/tools/simulation/runner.ts';
 
 describe('the committed state that the simulator tracks', () => {

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/simulation/protocols/index.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/built-in-protocols.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { patch } from './support/actor-bugs.ts';
 import { traceOf } from './support/trace-of.ts';

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
+import { SIMULATED_PROTOCOLS } from '../../../../src/protocols/index.ts';
 import {
   SIMULATED_PROTOCOL_NAMES,
-  SIMULATED_PROTOCOLS,
   type SimulatedProtocolName,
-} from '../../../../src/tools/simulation/protocols/index.ts';
+} from '../../../../src/tools/built-in-protocols.ts';
 import { inspectCommandFor } from '../../../../src/tools/simulation/swarm/commands.ts';
 import { examine } from '../../../../src/tools/simulation/swarm/examine.ts';
 import type { SwarmSettings } from '../../../../src/tools/simulation/swarm/swarm.ts';

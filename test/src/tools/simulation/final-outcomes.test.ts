@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Outcome } from '../../../../machines/replication/sessions/client-messages.ts';
 import { DISCARDED } from '../../../../machines/replication/sessions/session-table.ts';
-import { FinalOutcomes } from '../../../../src/tools/simulation/invariants/replicated-log/final-outcomes.ts';
+import { FinalOutcomes } from '../../../../src/protocols/replicated-log/invariants/final-outcomes.ts';
 
 function resultsFrom(first: number, ...results: unknown[]): Outcome {
   return { kind: 'results', session: 7, first, results };

@@ -3,9 +3,9 @@ import type { Sessions } from '../../../../src/durable/shard/delivery/sessions.t
 import type { Mailboxes } from '../../../../src/durable/shard/mailboxes/mailboxes.ts';
 import type { Replies } from '../../../../src/durable/shard/responses/replies.ts';
 import { readReplies } from '../../../../src/durable/shard/responses/stored-replies.ts';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
+import { ActorWorld } from '../../../../src/protocols/durable/worlds/actor-world.ts';
 import { type ExperimentOptions, experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
-import { ActorWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
 import { isLong } from '../../../long.ts';
 import { type ActorBug, patch } from './support/actor-bugs.ts';
 import { GROWTH_BUGS, prototypeOf } from './support/growth-bugs.ts';

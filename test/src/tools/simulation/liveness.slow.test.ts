@@ -3,10 +3,7 @@ import type { PaxosSettings } from '../../../../machines/paxos/settings.ts';
 import type { RaftSettings } from '../../../../machines/raft/settings.ts';
 import { openKeyValueStore } from '../../../../src/applications/key-value-store/client.ts';
 import type { ProtocolName } from '../../../../src/cluster/protocols.ts';
-import {
-  type LedgerEntry,
-  ledger,
-} from '../../../../src/tools/simulation/protocols/replicated-log/ledger.ts';
+import { type LedgerEntry, ledger } from '../../../../src/protocols/replicated-log/ledger.ts';
 import { seeds } from '../../../seeds.ts';
 import { type Scene, sceneOf } from './support/scene.ts';
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { raft } from '../../../../src/tools/simulation/protocols/raft/raft.ts';
+import { raft } from '../../../../src/protocols/raft/simulation.ts';
 
 const LIMIT_MS = 2000;
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Newcomers } from '../../../../src/tools/simulation/protocols/eventual/watched-servers.ts';
+import { Newcomers } from '../../../../src/protocols/eventual/watched-servers.ts';
 
 describe('the servers that join a simulated store late', () => {
   it('retry only as virtual time passes, so that they do not block the thread once a run has ended', async () => {

@@ -1,5 +1,5 @@
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { loadingOnDemand } from '../../../on-demand-journal.ts';
 import { seeds } from '../../../seeds.ts';
 

@@ -1,8 +1,8 @@
 import { Backlog } from '../../../../src/durable/client/backlog.ts';
 import { SendWindow } from '../../../../src/durable/messages/send-window.ts';
 import { Admission } from '../../../../src/durable/shard/delivery/admission.ts';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 import { patch } from './support/actor-bugs.ts';
 import { firstViolation, reachSituations } from './support/seek-seeds.ts';

@@ -1,8 +1,8 @@
 import type { Activation } from '../../../../src/durable/executor/activation/activation.ts';
 import type { Family } from '../../../../src/durable/executor/instance/family.ts';
 import type { Activations } from '../../../../src/durable/shard/activations/activations.ts';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';

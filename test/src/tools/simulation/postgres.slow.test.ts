@@ -1,7 +1,7 @@
 import { expect } from 'chai';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { type ExperimentOptions, experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { FAULT_NAMES } from '../../../../src/tools/simulation/faults/index.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 import { POSTGRES_BUGS, type PostgresBug } from './support/postgres-bugs.ts';
 import { firstViolation, reachSituations } from './support/seek-seeds.ts';

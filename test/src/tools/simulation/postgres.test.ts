@@ -1,6 +1,6 @@
 import { expect } from 'chai';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 
 describe('a simulated actor system on PostgreSQL', () => {
   it('violates no invariant while its shards move', async () => {

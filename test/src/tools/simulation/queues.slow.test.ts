@@ -2,8 +2,8 @@ import type { Semaphore } from '../../../../src/durable/logic/retry/semaphore.ts
 import type { QueueRecords } from '../../../../src/durable/shard/limiter/queue-records.ts';
 import type { StoredWaiters } from '../../../../src/durable/shard/limiter/stored-waiters.ts';
 import type { PendingStarts } from '../../../../src/durable/shard/queries/pending-starts.ts';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';

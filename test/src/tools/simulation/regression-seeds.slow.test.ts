@@ -1,8 +1,6 @@
+import { SIMULATED_PROTOCOLS } from '../../../../src/protocols/index.ts';
+import type { SimulatedProtocolName } from '../../../../src/tools/built-in-protocols.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import {
-  SIMULATED_PROTOCOLS,
-  type SimulatedProtocolName,
-} from '../../../../src/tools/simulation/protocols/index.ts';
 import { inspectCommandFor } from '../../../../src/tools/simulation/swarm/commands.ts';
 
 /** Fixed bugs, each with the seed that exposed it. */

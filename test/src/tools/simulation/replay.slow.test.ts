@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/built-in-protocols.ts';
 import { FAULT_NAMES, type Strengths } from '../../../../src/tools/simulation/faults/index.ts';
-import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/simulation/protocols/index.ts';
 import { type RecordOptions, recordExperiment } from '../../../../src/tools/simulation/record.ts';
 import { replay } from '../../../../src/tools/simulation/replay.ts';
 import { readTrace } from '../../../../src/traces/read-trace.ts';

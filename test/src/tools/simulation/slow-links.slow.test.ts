@@ -1,6 +1,6 @@
 import { pause } from '../../../../actors/core/world.ts';
 import { openKeyValueStore } from '../../../../src/applications/key-value-store/client.ts';
-import { until } from '../../../../src/tools/simulation/protocols/experiment-defaults.ts';
+import { until } from '../../../../src/tools/simulation/experiment-defaults.ts';
 import { type Scene, sceneOf } from './support/scene.ts';
 
 const VALUE = 'x'.repeat(100);

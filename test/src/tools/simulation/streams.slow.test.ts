@@ -1,7 +1,7 @@
 import type { HeldEmits } from '../../../../src/durable/executor/activation/held-emits.ts';
 import type { EventLogs } from '../../../../src/durable/shard/state/event-logs.ts';
+import { protocol as actors } from '../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { seeds } from '../../../seeds.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';

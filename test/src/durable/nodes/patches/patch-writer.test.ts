@@ -12,7 +12,7 @@ import {
   edit,
   type Fields,
   initialContext,
-} from '../../../../../src/tools/simulation/protocols/actors/growth/random-edits.ts';
+} from '../../../../../src/protocols/durable/growth/random-edits.ts';
 import { seeds } from '../../../../seeds.ts';
 
 const codec = new DataCodec(codecs);

@@ -5,7 +5,7 @@ import { actorWrite } from '../../../../../src/durable/data/actor-record.ts';
 import { TABLES } from '../../../../../src/durable/data/records.ts';
 import { ActorRecords } from '../../../../../src/durable/shard/storage/actor-records.ts';
 import { testCrashes } from '../../../../../src/durable/testing/index.ts';
-import { storedShardOn } from '../../../../../src/tools/simulation/protocols/actors/worlds/stored-shard.ts';
+import { storedShardOn } from '../../../../../src/protocols/durable/worlds/stored-shard.ts';
 import { loadingOnDemand } from '../../../../on-demand-journal.ts';
 import { type Chat, follow } from '../../streams/follow.ts';
 import { executions, prompt } from '../../streams/machines.ts';

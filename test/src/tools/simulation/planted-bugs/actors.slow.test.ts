@@ -1,6 +1,6 @@
 import { expect } from 'chai';
+import { protocol as actors } from '../../../../../src/protocols/durable/definition.ts';
 import { experiment } from '../../../../../src/tools/simulation/experiment.ts';
-import { actors } from '../../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { ACTOR_BUGS } from '../support/actor-bugs.ts';
 import { DEPLOY_BUGS } from '../support/deploy-bugs.ts';
 import { OPERATOR_BUGS } from '../support/operator-bugs.ts';

@@ -12,7 +12,7 @@ import { protocol as chord } from '../../../../../fixtures/protocols/chord.ts';
 import { protocol as orSet } from '../../../../../fixtures/protocols/or-set.ts';
 import { protocol as ring } from '../../../../../fixtures/protocols/ring-termination.ts';
 import { protocol as commit } from '../../../../../fixtures/protocols/three-phase-commit.ts';
-import { SIMULATED_PROTOCOL_NAMES } from '../../../../../src/tools/simulation/protocols/index.ts';
+import { SIMULATED_PROTOCOL_NAMES } from '../../../../../src/tools/built-in-protocols.ts';
 import { PLANTED_BUGS, type PlantedBug, RARE_BUGS } from '../support/planted-bugs.ts';
 import { timeSearch } from '../support/time-search.ts';
 

@@ -1,12 +1,12 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { STORM_MS } from '../../../../../src/tools/simulation/experiment.ts';
+import { SIMULATED_PROTOCOLS } from '../../../../../src/protocols/index.ts';
 import {
   SIMULATED_PROTOCOL_NAMES,
-  SIMULATED_PROTOCOLS,
   type SimulatedProtocolName,
-} from '../../../../../src/tools/simulation/protocols/index.ts';
+} from '../../../../../src/tools/built-in-protocols.ts';
+import { STORM_MS } from '../../../../../src/tools/simulation/experiment.ts';
 import { explain } from '../../../../../src/tools/simulation/search/explain.ts';
 import { readKeptRuns, writeKeptRuns } from '../../../../../src/tools/simulation/search/kept-runs.ts';
 import { examineSchedule } from '../../../../../src/tools/simulation/search/schedule.ts';

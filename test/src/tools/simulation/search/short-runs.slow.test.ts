@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { protocol as orSet } from '../../../../../fixtures/protocols/or-set.ts';
+import { SIMULATED_PROTOCOLS } from '../../../../../src/protocols/index.ts';
 import { experiment, STORM_MS } from '../../../../../src/tools/simulation/experiment.ts';
-import { SIMULATED_PROTOCOLS } from '../../../../../src/tools/simulation/protocols/index.ts';
 import { traceExperiment } from '../../../../../src/tools/simulation/record.ts';
 import { replay } from '../../../../../src/tools/simulation/replay.ts';
 import { Corpus } from '../../../../../src/tools/simulation/search/corpus.ts';

@@ -2,10 +2,7 @@ import type { DeployedVersions } from '../../../../../src/durable/executor/defin
 import type { Executor } from '../../../../../src/durable/executor/executor.ts';
 import type { Plan } from '../../../../../src/durable/executor/reconcile/plan.ts';
 import type { Runner } from '../../../../../src/durable/shard/lifecycle/runner.ts';
-import {
-  CHANGED_DELAY_MS,
-  CONFIG,
-} from '../../../../../src/tools/simulation/protocols/actors/deploys/member-machine.ts';
+import { CHANGED_DELAY_MS, CONFIG } from '../../../../../src/protocols/durable/deploys/member-machine.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 import { prototypeOf } from './retry-bugs.ts';
 

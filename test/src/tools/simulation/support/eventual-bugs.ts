@@ -10,7 +10,7 @@ import { NEW_SESSION } from '../../../../../machines/eventual/versions/session.t
 import { withCounter } from '../../../../../machines/eventual/versions/vector-clock.ts';
 import type { VersionStore } from '../../../../../machines/eventual/versions/version-store.ts';
 import { WriteSet } from '../../../../../machines/eventual/versions/write-set.ts';
-import type { OpenEventual } from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import type { OpenEventual } from '../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

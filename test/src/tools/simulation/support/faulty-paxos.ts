@@ -1,4 +1,4 @@
-import { paxos } from '../../../../../src/tools/simulation/protocols/paxos/paxos.ts';
+import { paxos } from '../../../../../src/protocols/paxos/simulation.ts';
 import type { SimulatedProtocol } from '../../../../../src/tools/simulation/system.ts';
 import { plantedBug } from './planted-bugs.ts';
 

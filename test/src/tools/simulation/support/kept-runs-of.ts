@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
+import type { SimulatedProtocolName } from '../../../../../src/tools/built-in-protocols.ts';
 import { ROOT } from '../../../../files.ts';
 
 /** Returns the path of the protocol's corpus: the kept runs that a guided search starts from. */

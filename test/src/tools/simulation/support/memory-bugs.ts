@@ -1,5 +1,5 @@
 import type { ProtocolName } from '../../../../../src/cluster/protocols.ts';
-import { forPaxos, forRaft } from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import { forPaxos, forRaft } from '../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

@@ -4,8 +4,8 @@ import type { LeasedWorkers } from '../../../../../machines/replication/primary/
 import type { Balancer } from '../../../../../src/durable/shard/executors/balancer.ts';
 import type { Executors } from '../../../../../src/durable/shard/executors/executors.ts';
 import type { Transaction } from '../../../../../src/durable/shard/storage/transaction.ts';
+import { ASSIGNED, EXCLUSIVE } from '../../../../../src/protocols/durable/partitions/invariants.ts';
 import type { FaultName } from '../../../../../src/tools/simulation/faults/index.ts';
-import { ASSIGNED, EXCLUSIVE } from '../../../../../src/tools/simulation/invariants/actors/partitions.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 

@@ -1,5 +1,5 @@
 import { LOWEST_BALLOT } from '../../../../../machines/paxos/ballot.ts';
-import type { OpenPaxos } from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import type { OpenPaxos } from '../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

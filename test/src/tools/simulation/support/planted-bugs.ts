@@ -1,15 +1,13 @@
-import type { ExperimentOptions } from '../../../../../src/tools/simulation/experiment.ts';
-import { FAULT_NAMES, type Strengths } from '../../../../../src/tools/simulation/faults/index.ts';
-import {
-  SIMULATED_PROTOCOLS,
-  type SimulatedProtocolName,
-} from '../../../../../src/tools/simulation/protocols/index.ts';
+import { SIMULATED_PROTOCOLS } from '../../../../../src/protocols/index.ts';
 import {
   forEventual,
   forPaxos,
   forRaft,
   forReplicas,
-} from '../../../../../src/tools/simulation/protocols/instruments.ts';
+} from '../../../../../src/protocols/shared/instruments.ts';
+import type { SimulatedProtocolName } from '../../../../../src/tools/built-in-protocols.ts';
+import type { ExperimentOptions } from '../../../../../src/tools/simulation/experiment.ts';
+import { FAULT_NAMES, type Strengths } from '../../../../../src/tools/simulation/faults/index.ts';
 import type { Instrument } from '../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import { EVENTUAL_BUGS } from './eventual-bugs.ts';
 import { MEMORY_BUGS } from './memory-bugs.ts';

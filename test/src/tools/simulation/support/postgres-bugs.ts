@@ -8,10 +8,10 @@ import { HeldInputs } from '../../../../../src/durable/shard/delivery/held-input
 import { Intake } from '../../../../../src/durable/shard/delivery/intake.ts';
 import { StoredOperations } from '../../../../../src/durable/shard/delivery/stored-operations.ts';
 import { Transaction } from '../../../../../src/durable/shard/storage/transaction.ts';
+import { SimulatedDatabase } from '../../../../../src/protocols/durable/postgres/simulated-database.ts';
+import { SimulatedServer } from '../../../../../src/protocols/durable/postgres/simulated-server.ts';
+import { Tables } from '../../../../../src/protocols/durable/postgres/tables.ts';
 import type { Strengths } from '../../../../../src/tools/simulation/faults/index.ts';
-import { SimulatedDatabase } from '../../../../../src/tools/simulation/protocols/actors/postgres/simulated-database.ts';
-import { SimulatedServer } from '../../../../../src/tools/simulation/protocols/actors/postgres/simulated-server.ts';
-import { Tables } from '../../../../../src/tools/simulation/protocols/actors/postgres/tables.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 
 export interface PostgresBug extends Omit<ActorBug, 'plant'> {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
+import type { SimulatedProtocolName } from '../../../../../src/tools/built-in-protocols.ts';
 import { traceOf } from './trace-of.ts';
 
 // Prints the SHA-256 digest of the trace for the protocol and seed in its arguments. A test runs this as a

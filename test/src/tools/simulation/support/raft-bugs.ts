@@ -12,7 +12,7 @@ import {
 import { quorumValue } from '../../../../../machines/raft/rules/quorum.ts';
 import type { ServerContext } from '../../../../../machines/raft/server-context.ts';
 import type { ReadConfirmed } from '../../../../../machines/replication/replica-messages.ts';
-import type { OpenRaft } from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import type { OpenRaft } from '../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

@@ -1,4 +1,4 @@
-import type { OpenRaft } from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import type { OpenRaft } from '../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

@@ -1,10 +1,7 @@
 import type { RaftSettings } from '../../../../../machines/raft/settings.ts';
 import { openKeyValueStore } from '../../../../../src/applications/key-value-store/client.ts';
-import type { RaftRoles } from '../../../../../src/tools/simulation/protocols/raft/raft.ts';
-import {
-  type LedgerEntry,
-  ledger,
-} from '../../../../../src/tools/simulation/protocols/replicated-log/ledger.ts';
+import type { RaftRoles } from '../../../../../src/protocols/raft/simulation.ts';
+import { type LedgerEntry, ledger } from '../../../../../src/protocols/replicated-log/ledger.ts';
 import { type Scene, type SceneOptions, sceneOf } from './scene.ts';
 
 export interface RaftSceneOptions extends Partial<Omit<SceneOptions, 'protocol' | 'settings'>> {

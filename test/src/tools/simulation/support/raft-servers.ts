@@ -4,7 +4,7 @@ import { loadProgram } from '../../../../../actors/core/program.ts';
 import { MemoryJournal } from '../../../../../actors/storage/memory-journal.ts';
 import { raftProgram } from '../../../../../machines/raft/program.ts';
 import type { LeaderStatus } from '../../../../../machines/replication/sessions/client-messages.ts';
-import { forRaft, type OpenRaft } from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import { forRaft, type OpenRaft } from '../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   instrumentedProgram,

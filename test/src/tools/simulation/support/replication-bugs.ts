@@ -1,5 +1,5 @@
 import { decodeChunk, encodeChunk } from '../../../../../machines/replication/sessions/command.ts';
-import type { OpenReplica } from '../../../../../src/tools/simulation/protocols/instruments.ts';
+import type { OpenReplica } from '../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

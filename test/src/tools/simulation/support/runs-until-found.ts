@@ -1,5 +1,5 @@
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
-import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
+import type { SimulatedProtocolName } from '../../../../../src/tools/built-in-protocols.ts';
 import { readKeptRuns } from '../../../../../src/tools/simulation/search/kept-runs.ts';
 import {
   type Common,

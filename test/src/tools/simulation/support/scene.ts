@@ -1,13 +1,13 @@
 import { openKeyValueStore } from '../../../../../src/applications/key-value-store/client.ts';
 import type { Client } from '../../../../../src/client/client.ts';
 import type { ProtocolName } from '../../../../../src/cluster/protocols.ts';
-import { paxosLog } from '../../../../../src/tools/simulation/protocols/paxos/paxos.ts';
-import { raftLog } from '../../../../../src/tools/simulation/protocols/raft/raft.ts';
-import type { LogRoles } from '../../../../../src/tools/simulation/protocols/replicated-log/log-protocol.ts';
+import { paxosLog } from '../../../../../src/protocols/paxos/simulation.ts';
+import { raftLog } from '../../../../../src/protocols/raft/simulation.ts';
+import type { LogRoles } from '../../../../../src/protocols/replicated-log/log-protocol.ts';
 import {
   WatchedCluster,
   type WatchedClusterOptions,
-} from '../../../../../src/tools/simulation/protocols/replicated-log/watched-cluster.ts';
+} from '../../../../../src/protocols/replicated-log/watched-cluster.ts';
 
 /** A running simulated cluster with a client, for tests of specific scenarios. */
 export interface Scene extends AsyncDisposable {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
+import type { SimulatedProtocolName } from '../../../../../src/tools/built-in-protocols.ts';
 import { completed } from '../../../../../src/tools/simulation/search/schedule.ts';
 import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import { isLong } from '../../../../long.ts';

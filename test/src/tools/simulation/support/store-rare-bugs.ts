@@ -1,6 +1,6 @@
+import { forReplicas, forTwoPhaseCommit } from '../../../../../src/protocols/shared/instruments.ts';
+import type { SimulatedProtocolName } from '../../../../../src/tools/built-in-protocols.ts';
 import type { Strengths } from '../../../../../src/tools/simulation/faults/index.ts';
-import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
-import { forReplicas, forTwoPhaseCommit } from '../../../../../src/tools/simulation/protocols/instruments.ts';
 import {
   type Instrument,
   replaceAction,

@@ -4,7 +4,7 @@ import type { ServerState } from '../../../../../../machines/eventual/replica/se
 import { compareOrigins } from '../../../../../../machines/eventual/versions/origin.ts';
 import { valueIn } from '../../../../../../machines/eventual/versions/siblings.ts';
 import { StoreSession } from '../../../../../../src/client/eventual/store-session.ts';
-import { forEventual } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+import { forEventual } from '../../../../../../src/protocols/shared/instruments.ts';
 import {
   replaceAction,
   replaceGuard,

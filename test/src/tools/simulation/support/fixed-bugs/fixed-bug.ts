@@ -1,5 +1,5 @@
+import type { SimulatedProtocolName } from '../../../../../../src/tools/built-in-protocols.ts';
 import type { ExperimentOptions } from '../../../../../../src/tools/simulation/experiment.ts';
-import type { SimulatedProtocolName } from '../../../../../../src/tools/simulation/protocols/index.ts';
 import type { Instrument } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
 
 /** A bug that Synod has had. It is planted again to prove that the simulator finds its kind. */

@@ -1,4 +1,4 @@
-import { SIMULATED_PROTOCOLS } from '../../../../../../src/tools/simulation/protocols/index.ts';
+import { SIMULATED_PROTOCOLS } from '../../../../../../src/protocols/index.ts';
 import type { PlantedBug } from '../planted-bugs.ts';
 import { FIXED_EVENTUAL_BUGS } from './eventual.ts';
 import type { FixedBug } from './fixed-bug.ts';

@@ -1,6 +1,6 @@
 import type { AcceptorContext } from '../../../../../../machines/paxos/acceptor/acceptor-context.ts';
 import { mayAccept } from '../../../../../../machines/paxos/rules/promise-and-accept.ts';
-import { forPaxos } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+import { forPaxos } from '../../../../../../src/protocols/shared/instruments.ts';
 import {
   type Arguments,
   replaceAction,

@@ -2,7 +2,7 @@ import { type Effect, send, sendEarly } from '../../../../../../actors/core/effe
 import { lastIndex } from '../../../../../../machines/raft/log.ts';
 import type { HeartbeatReply } from '../../../../../../machines/raft/messages.ts';
 import { memberField } from '../../../../../../machines/raft/server-context.ts';
-import { forRaft } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+import { forRaft } from '../../../../../../src/protocols/shared/instruments.ts';
 import {
   replaceAction,
   replaceGuard,

@@ -8,7 +8,7 @@ import { SessionTable } from '../../../../../../machines/replication/sessions/se
 import { clearGeneration } from '../../../../../../machines/replication/snapshots/snapshot-install.ts';
 import { Gateway } from '../../../../../../src/client/gateway.ts';
 import { Session } from '../../../../../../src/client/session.ts';
-import { forReplicas } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+import { forReplicas } from '../../../../../../src/protocols/shared/instruments.ts';
 import { replaceGuard } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import type { FixedBug } from './fixed-bug.ts';
 

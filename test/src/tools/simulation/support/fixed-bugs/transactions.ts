@@ -2,8 +2,8 @@ import { send } from '../../../../../../actors/core/effects.ts';
 import { SlottedGroups } from '../../../../../../machines/paxos-commit/slotted-groups.ts';
 import { SessionTable } from '../../../../../../machines/two-phase-commit/coordinator/sessions.ts';
 import { decisionMessage } from '../../../../../../machines/two-phase-commit/presumption.ts';
-import { forTwoPhaseCommit } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
-import { WatchedTransactions } from '../../../../../../src/tools/simulation/protocols/transactions/watched-transactions.ts';
+import { forTwoPhaseCommit } from '../../../../../../src/protocols/shared/instruments.ts';
+import { WatchedTransactions } from '../../../../../../src/protocols/transactions/watched-transactions.ts';
 import {
   type Arguments,
   replaceAction,

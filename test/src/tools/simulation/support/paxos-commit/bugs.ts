@@ -5,7 +5,7 @@ import { ABORTED } from '../../../../../../machines/two-phase-commit/presumption
 import {
   forTwoPhaseCommit,
   type OpenTwoPhaseCommit,
-} from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+} from '../../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

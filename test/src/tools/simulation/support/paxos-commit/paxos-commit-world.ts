@@ -18,17 +18,17 @@ import type {
 import type { Transaction } from '../../../../../../machines/two-phase-commit/transaction.ts';
 import type { TransactionId } from '../../../../../../machines/two-phase-commit/transaction-id.ts';
 import { LatestSlot } from '../../../../../../src/client/transactions/commit-session.ts';
-import { CommitsHaveAllVotes } from '../../../../../../src/tools/simulation/invariants/transactions/commits-have-all-votes.ts';
-import { OneContent } from '../../../../../../src/tools/simulation/invariants/transactions/one-content.ts';
-import { OneDecision } from '../../../../../../src/tools/simulation/invariants/transactions/one-decision.ts';
-import { VotesAreChosen } from '../../../../../../src/tools/simulation/invariants/transactions/votes-are-chosen.ts';
-import { forTwoPhaseCommit } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
-import { AcceptorDisks } from '../../../../../../src/tools/simulation/protocols/paxos/acceptor-disks.ts';
+import { AcceptorDisks } from '../../../../../../src/protocols/paxos/acceptor-disks.ts';
+import { VotesAreChosen } from '../../../../../../src/protocols/paxos-commit/invariants/votes-are-chosen.ts';
+import { forTwoPhaseCommit } from '../../../../../../src/protocols/shared/instruments.ts';
 import {
   GroupDisks,
   storedOn,
   TentativeDecisions,
-} from '../../../../../../src/tools/simulation/protocols/transactions/group-disks.ts';
+} from '../../../../../../src/protocols/transactions/group-disks.ts';
+import { CommitsHaveAllVotes } from '../../../../../../src/protocols/transactions/invariants/commits-have-all-votes.ts';
+import { OneContent } from '../../../../../../src/protocols/transactions/invariants/one-content.ts';
+import { OneDecision } from '../../../../../../src/protocols/transactions/invariants/one-decision.ts';
 import { Violation } from '../../../../../../src/tools/simulation/violation.ts';
 import { type DiskListener, watchDisk } from '../../../../../../src/tools/simulation/watch/disk-watch.ts';
 import {

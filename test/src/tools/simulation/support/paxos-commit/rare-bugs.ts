@@ -1,7 +1,7 @@
 import {
   forTwoPhaseCommit,
   type OpenTwoPhaseCommit,
-} from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+} from '../../../../../../src/protocols/shared/instruments.ts';
 import {
   type Instrument,
   replaceAction,

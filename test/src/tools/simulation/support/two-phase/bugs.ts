@@ -3,11 +3,11 @@ import type {
   Presume,
   TwoPhaseCommitSettings,
 } from '../../../../../../machines/two-phase-commit/settings.ts';
-import type { Strengths } from '../../../../../../src/tools/simulation/faults/index.ts';
 import {
   forTwoPhaseCommit,
   type OpenTwoPhaseCommit,
-} from '../../../../../../src/tools/simulation/protocols/instruments.ts';
+} from '../../../../../../src/protocols/shared/instruments.ts';
+import type { Strengths } from '../../../../../../src/tools/simulation/faults/index.ts';
 import {
   type Instrument,
   replaceAction,

@@ -17,15 +17,12 @@ import type { ParticipantState } from '../../../../../../machines/two-phase-comm
 import { twoPhaseCommitProgram } from '../../../../../../machines/two-phase-commit/program.ts';
 import type { TwoPhaseCommitSettings } from '../../../../../../machines/two-phase-commit/settings.ts';
 import type { Transaction } from '../../../../../../machines/two-phase-commit/transaction.ts';
-import { checkReportedOutcomes } from '../../../../../../src/tools/simulation/invariants/transactions/clients-hear-the-truth.ts';
-import { CommitsHaveAllVotes } from '../../../../../../src/tools/simulation/invariants/transactions/commits-have-all-votes.ts';
-import { OneContent } from '../../../../../../src/tools/simulation/invariants/transactions/one-content.ts';
-import { OneDecision } from '../../../../../../src/tools/simulation/invariants/transactions/one-decision.ts';
-import { forTwoPhaseCommit } from '../../../../../../src/tools/simulation/protocols/instruments.ts';
-import {
-  GroupDisks,
-  storedOn,
-} from '../../../../../../src/tools/simulation/protocols/transactions/group-disks.ts';
+import { forTwoPhaseCommit } from '../../../../../../src/protocols/shared/instruments.ts';
+import { GroupDisks, storedOn } from '../../../../../../src/protocols/transactions/group-disks.ts';
+import { checkReportedOutcomes } from '../../../../../../src/protocols/transactions/invariants/clients-hear-the-truth.ts';
+import { CommitsHaveAllVotes } from '../../../../../../src/protocols/transactions/invariants/commits-have-all-votes.ts';
+import { OneContent } from '../../../../../../src/protocols/transactions/invariants/one-content.ts';
+import { OneDecision } from '../../../../../../src/protocols/transactions/invariants/one-decision.ts';
 import { Violation } from '../../../../../../src/tools/simulation/violation.ts';
 import { watchDisk } from '../../../../../../src/tools/simulation/watch/disk-watch.ts';
 import {

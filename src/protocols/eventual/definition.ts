@@ -1,0 +1,8 @@
+import type { BuiltInProtocol } from '../shared/built-in-protocol.ts';
+import { eventualModel } from './model.ts';
+import { sampler } from './sampler.ts';
+import { eventual } from './simulation.ts';
+import { view } from './view.ts';
+
+/** The eventually consistent store, whose roles are in machines/eventual. */
+export const protocol: BuiltInProtocol = { ...eventual, model: eventualModel, display: { view, sampler } };

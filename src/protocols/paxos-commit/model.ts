@@ -1,0 +1,40 @@
+import { paxosCommitProgram } from '../../../machines/paxos-commit/program.ts';
+import type { SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
+import { AcceptorDisks } from '../paxos/acceptor-disks.ts';
+import { PromisesNeverGoBack } from '../paxos/invariants/promises-never-go-back.ts';
+import { isInState } from '../replicated-log/model.ts';
+import { GroupDisks } from '../transactions/group-disks.ts';
+import { OneDecision } from '../transactions/invariants/one-decision.ts';
+import { ReadyKeysAreLocked } from '../transactions/invariants/ready-keys-are-locked.ts';
+import {
+  judgeTransactions,
+  TIMES,
+  TRANSACTION_PROTOCOL,
+  transactionOperations,
+} from '../transactions/model.ts';
+import { VotesAreChosen } from './invariants/votes-are-chosen.ts';
+
+/** Paxos Commit. Any node may be the leader, and all nodes except the first are followers. */
+export const paxosCommitModel: SmallProtocol = {
+  ...TRANSACTION_PROTOCOL,
+  name: 'paxos-commit',
+  program: (nodes) =>
+    paxosCommitProgram({
+      nodes,
+      settings: { ...TIMES, heartbeatMs: 60, electionTimeoutMs: 90, electionSpreadMs: 90 },
+    }),
+  isLeading: (node) => isInState(node, 'active'),
+  watchers: () => [
+    new GroupDisks([new ReadyKeysAreLocked()]),
+    new AcceptorDisks([new PromisesNeverGoBack()]),
+  ],
+  judging: {
+    tables: ['group', 'accepted'],
+    judge: (nodes) => {
+      const votes = new VotesAreChosen(nodes.length);
+      const disks = [new AcceptorDisks([votes]), new GroupDisks([new OneDecision(), votes])];
+      return judgeTransactions(disks, (id) => votes.reportedCommitted(id));
+    },
+  },
+  operations: (count, nodes) => transactionOperations(count, nodes, undefined),
+};

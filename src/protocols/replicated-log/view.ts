@@ -1,0 +1,17 @@
+import type { ContentView } from '../../tools/inspector/protocol-views.ts';
+
+export const REPLICATED_DATA: ContentView = {
+  title: 'Data',
+  role: 'replica',
+  path: ['state', 'data'],
+};
+
+export const LOG_ROUTINE: readonly string[] = [
+  'status',
+  'replicaStatus',
+  'leaderStatus',
+  'follow',
+  'followed',
+  'programPing',
+  'programPong',
+];

@@ -1,0 +1,31 @@
+import { twoPhaseCommitProgram } from '../../../machines/two-phase-commit/program.ts';
+import type { SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
+import { GroupDisks } from '../transactions/group-disks.ts';
+import { AnswersRestOnDecisions } from '../transactions/invariants/answers-rest-on-decisions.ts';
+import { CommitsHaveAllVotes } from '../transactions/invariants/commits-have-all-votes.ts';
+import { OneDecision } from '../transactions/invariants/one-decision.ts';
+import { ReadyKeysAreLocked } from '../transactions/invariants/ready-keys-are-locked.ts';
+import {
+  judgeTransactions,
+  TIMES,
+  TRANSACTION_PROTOCOL,
+  transactionOperations,
+} from '../transactions/model.ts';
+
+/** Two-phase commit. The first node is the leader and the others are followers. */
+export const twoPhaseCommitModel: SmallProtocol = {
+  ...TRANSACTION_PROTOCOL,
+  name: '2pc',
+  program: (nodes) => twoPhaseCommitProgram({ nodes, settings: TIMES }),
+  isLeading: () => false,
+  watchers: () => [new GroupDisks([new ReadyKeysAreLocked()])],
+  judging: {
+    tables: ['group'],
+    judge: () => {
+      const answers = new AnswersRestOnDecisions();
+      const disks = new GroupDisks([new OneDecision(), new CommitsHaveAllVotes(), answers]);
+      return judgeTransactions([disks], (id) => answers.reportedCommitted(id));
+    },
+  },
+  operations: (count, nodes) => transactionOperations(count, nodes, nodes.slice(0, 1)),
+};

@@ -1,0 +1,109 @@
+import { expect } from 'chai';
+import { KEY_FLOORS_MIN, KeyFloors } from '../../../../machines/eventual/versions/key-floors.ts';
+import { createSimulatedCluster } from '../../../../src/simulation.ts';
+import { codeOf } from '../../../errors.ts';
+
+const LIMIT_MS = 60_000;
+
+/** Starts two servers that share two keys. Server 0 then deletes one of them, and removes the tombstone in isolation. */
+async function withUnsharedDelete() {
+  const { cluster, world } = createSimulatedCluster({
+    protocol: 'eventual',
+    nodes: 2,
+    seed: 1,
+    journal: 'memory',
+  });
+  const run = <Result>(promise: Promise<Result>) => world.runWhile(promise, LIMIT_MS);
+  await run(cluster.start());
+  const writer = await run(cluster.client({ node: 0 }));
+  await run(Promise.all([writer.put('kept', 1), writer.put('deleted', 2)]));
+  await run(cluster.stabilize());
+  await run(cluster.disconnect(0, 1));
+  await run(writer.delete('deleted'));
+  await world.run(5000);
+  expect((await run(cluster.status())).nodes[0]).to.include({ tombstones: 0 });
+  const reader = await run(cluster.client({ node: 0 }));
+  return { cluster, reader, run, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
+}
+
+describe('a session that has found a key absent after its server removed a tombstone', () => {
+  it('keeps reading other keys after that server has lost the delete', async () => {
+    await using system = await withUnsharedDelete();
+    const { cluster, reader, run } = system;
+    expect(await run(reader.get('never written'))).to.equal(undefined);
+    await run(cluster.crash(0));
+    await run(cluster.restart(0));
+    await run(cluster.connect(0, 1));
+    await run(cluster.stabilize());
+    expect(await run(reader.get('kept'))).to.equal(1);
+    expect(await run(reader.get('never written'))).to.equal(undefined);
+    const other = await run(cluster.client({ node: 0 }));
+    await run(other.put('never written', 3));
+    expect(await run(reader.get('never written'))).to.equal(3);
+  });
+
+  it('is not shown the deleted value by a server that lacks the delete', async () => {
+    await using system = await withUnsharedDelete();
+    const { cluster, reader, run } = system;
+    expect(await run(reader.get('deleted'))).to.equal(undefined);
+    await run(reader.moveTo(1));
+    const [stale, kept] = await run(Promise.all([codeOf(reader.get('deleted')), reader.get('kept')]));
+    expect([stale, kept]).to.deep.equal(['SYNOD_DEPENDENCY', 1]);
+    await run(cluster.connect(0, 1));
+    await run(cluster.stabilize());
+    expect(await run(reader.get('deleted'))).to.equal(undefined);
+  });
+
+  it('writes a value that wins over the deleted one on a server that gets that value later', async () => {
+    const { cluster, world } = createSimulatedCluster({ protocol: 'eventual', nodes: 3, seed: 1 });
+    await using _ = cluster;
+    const run = <Result>(promise: Promise<Result>) => world.runWhile(promise, LIMIT_MS);
+    await run(cluster.start());
+    await run(cluster.stabilize());
+    const clients = await run(Promise.all([0, 0, 1, 2].map((node) => cluster.client({ node }))));
+    const [deleter, session, observer, writer] = clients;
+    for (const node of [0, 2]) await run(cluster.disconnect(1, node));
+    await run(writer!.put('key', 'old'));
+    await run(cluster.stabilize());
+    await run(cluster.disconnect(0, 2));
+    await run(deleter!.delete('key'));
+    await world.run(5000);
+    expect(await run(session!.get('key'))).to.equal(undefined);
+    await run(session!.moveTo(1));
+    await run(session!.put('key', 'new'));
+    await run(cluster.connect(1, 2));
+    await run(cluster.stabilize());
+    expect(await run(observer!.get('key'))).to.equal('new');
+  });
+
+  it('is not shown the deleted value after it has read more keys than it remembers', async () => {
+    await using system = await withUnsharedDelete();
+    const { reader, run } = system;
+    await run(reader.get('deleted'));
+    await run(
+      Promise.all(Array.from({ length: 3 * KEY_FLOORS_MIN }, (_, index) => reader.get(`absent ${index}`))),
+    );
+    await run(reader.moveTo(1));
+    expect(await run(codeOf(reader.get('deleted')))).to.equal('SYNOD_DEPENDENCY');
+  });
+});
+
+describe('KeyFloors', () => {
+  const [red, blue, deleted] = [1, 2, 3].map((origin) => ({ origin, counter: 1 }));
+  const applied = [1, 1, 2, 1, 3, 1];
+  const withFloor = { applied: [0, 1, ...applied], floor: [0, 1] };
+  const lackingFloor = { applied, floor: [] };
+
+  it('accepts a put that a concurrent one has hidden at an earlier read', () => {
+    const floors = new KeyFloors();
+    floors.accept('key', [red!, blue!], withFloor);
+    expect(floors.accept('key', [blue!], lackingFloor)).to.equal(true);
+  });
+
+  it('rejects a deleted put even if an accepted one has hidden it in between', () => {
+    const floors = new KeyFloors();
+    floors.accept('key', [red!], withFloor);
+    expect(floors.accept('key', [red!, deleted!], lackingFloor)).to.equal(true);
+    expect(floors.accept('key', [deleted!], lackingFloor)).to.equal(false);
+  });
+});
