@@ -321,7 +321,9 @@ export class Node {
 
   #counts(envelope: Envelope, types: MessageTypes): boolean {
     const destination = nodeOf(envelope.to);
-    return destination !== this.name && !isClients(destination) && types.includes(envelope.message.type);
+    if (destination === this.name || isClients(destination)) return false;
+    const carried = this.#program?.carriedType?.(envelope.message);
+    return types.includes(envelope.message.type) || (carried !== undefined && types.includes(carried));
   }
 
   #requestTurn(): void {

@@ -125,6 +125,8 @@ export interface Program {
    * host may pause time for all of them together, which also stops the heartbeats.
    */
   readonly keepAlives?: readonly string[];
+  /** Returns the type of the message that a routing message carries. A scheduled crash counts both types. */
+  readonly carriedType?: (message: Message) => string | undefined;
   /** The role that receives {@link PeerDown}. */
   readonly peerWatcher?: string;
   /** The timers that the node extends while it or a peer processes large data. Requires `peerWatcher`. */

@@ -3,6 +3,7 @@ import type { LoadProgram, ProgramContext, ProgramReference } from '../../actors
 import { withDefaults } from '../../actors/support/options.ts';
 import { defaultsFor, SMALL_PACE } from '../shared/small-journal.ts';
 import { BadServerIdError } from './errors.ts';
+import type { Forward } from './messages.ts';
 import {
   hasLostStore,
   loadServerRecords,
@@ -59,6 +60,7 @@ export const program: LoadProgram = (context, options) => {
   return {
     roles: { replica, router, syncSender },
     beatMs: settings.exchangeMs,
+    carriedType: (message) => (message.type === 'forward' ? (message as Forward).message.type : undefined),
     ...(canIdle(settings) && { keepAlives: ['hello', 'linkStates', 'digest'] }),
     start: [
       {

@@ -211,18 +211,8 @@ export class Cluster extends NodeGroup {
     });
   }
 
-  /**
-   * Crashes a node just before it next sends a message of this type to another node.
-   * @param message For Paxos: `p1a`, `p1b`, `p2a`, `p2b` or `decision`. For Raft: `preVote`, `preVoteReply`, `requestVote`, `voteReply`,
-   * `appendEntries`, `appended` or `commit`.
-   */
-  crashBefore(node: number, message: string): void {
-    this.crashAtMessage(node, 0, message, this.#protocol.messages);
-  }
-
-  /** Crashes a node just after it has next sent a message of this type to one other node. See {@link crashBefore}. */
-  crashAfter(node: number, message: string): void {
-    this.crashAtMessage(node, 1, message, this.#protocol.messages);
+  protected override get messageTypes(): readonly string[] {
+    return this.#protocol.messages;
   }
 
   /**

@@ -24,6 +24,7 @@ import {
   optionsOf,
   type Rules,
   required,
+  text,
 } from '../../actors/support/options.ts';
 import { Gateway } from '../client/gateway.ts';
 import { NodeDownError } from '../errors.ts';
@@ -265,6 +266,20 @@ export abstract class NodeGroup implements AsyncDisposable {
         await this.host.kill(name);
       });
     });
+  }
+
+  /**
+   * Crashes a node just before it next sends a message of this type to another node.
+   * @param message A message type of the protocol, such as `p2a`, `appendEntries`, `VOTE-REQ` or `entries`.
+   * @throws BadOptionError, which lists the types, if the protocol has no such message.
+   */
+  crashBefore(node: number, message: string): void {
+    this.#crashAtMessage(node, 0, message);
+  }
+
+  /** Crashes a node just after it has next sent a message of this type to one other node. See {@link crashBefore}. */
+  crashAfter(node: number, message: string): void {
+    this.#crashAtMessage(node, 1, message);
   }
 
   /**
@@ -513,10 +528,15 @@ export abstract class NodeGroup implements AsyncDisposable {
     this.host.killAfter(name, count, types);
   }
 
-  /** Implements `crashBefore` and `crashAfter`. @param known The message types that the caller may name. */
-  protected crashAtMessage(node: number, count: number, type: string, known: readonly string[]): void {
+  /** The message types that `crashBefore` and `crashAfter` accept. Undefined if they accept any. */
+  protected get messageTypes(): readonly string[] | undefined {
+    return undefined;
+  }
+
+  #crashAtMessage(node: number, count: number, type: string): void {
     this.calls.assertOpen('scheduling a crash');
-    checkOption(required(oneOf(known)), type, 'message');
+    const known = this.messageTypes;
+    checkOption(required(known === undefined ? text : oneOf(known)), type, 'message');
     this.crashWhenSent(this.nameOf(node), count, [type]);
   }
 

@@ -4,7 +4,6 @@ import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { looksLikePath } from '../../../actors/support/module-files.ts';
-import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
 import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
@@ -33,6 +32,11 @@ import { drawPlot } from '../../tools/bench/plot.ts';
 import { RATED_OPERATIONS, type RateRow } from '../../tools/bench/rates.ts';
 import { benchSimulation } from '../../tools/bench/simulation-bench.ts';
 import { KEY_COUNT } from '../../tools/bench/workload.ts';
+import {
+  choiceOf,
+  SIMULATED_PROTOCOL_NAMES,
+  type SimulatedProtocolName,
+} from '../../tools/built-in-protocols.ts';
 import {
   WORKLOAD_DEFAULTS,
   WORKLOAD_TOPOLOGIES,
@@ -69,8 +73,8 @@ const SECONDS = 5;
 const WORKLOAD_SECONDS = 1;
 const VALUE_BYTES_MAX = 256 * 1024;
 
-const BENCH_PROTOCOLS = [...PROTOCOL_NAMES, '2pc', 'eventual', 'actors'] as const;
-type BenchProtocol = (typeof BENCH_PROTOCOLS)[number];
+/** Paxos Commit is measured as `2pc` with a replicated coordinator. */
+type BenchProtocol = Exclude<SimulatedProtocolName, 'paxos-commit'>;
 const LOG_OPERATIONS = [...BENCH_OPERATIONS, 'simulation'] as const;
 const ON_ANY_STORAGE = ['overload', ...BACKLOG_OPERATIONS] as const;
 const ACTOR_OPERATIONS = [
@@ -86,7 +90,7 @@ const ALL_OPERATIONS = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS] as c
 type AnyOperation = (typeof ALL_OPERATIONS)[number];
 
 interface BenchArguments {
-  readonly protocol: readonly BenchProtocol[];
+  readonly protocol: readonly SimulatedProtocolName[];
   readonly coordinator?: readonly CoordinatorKind[];
   readonly nodes?: number;
   readonly hosts?: number;
@@ -144,7 +148,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     )
     .option(
       '--protocol <list>',
-      `protocols to measure: ${BENCH_PROTOCOLS.join(', ')}; or one module that exports a \`protocol\``,
+      `protocols to measure: ${SIMULATED_PROTOCOL_NAMES.join(', ')}; or one module that exports a \`protocol\``,
       protocolsOrModule,
       ['paxos'] as const,
     )
@@ -155,7 +159,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     )
     .option(
       '--nodes <number>',
-      'number of nodes, or of threads for actors (default: 3; 2pc: 4; eventual: 5; actors: 1)',
+      'number of nodes, or of threads for actors (default: 3; 2pc and paxos-commit: 4; eventual: 5; actors: 1)',
       nodeCount('--nodes'),
     )
     .option('--hosts <number>', 'like --nodes, but run each node in its own process', nodeCount('--hosts'))
@@ -254,14 +258,14 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
 }
 
 /** Returns built-in names, or the URL of a module. */
-function protocolsOrModule(text: string): readonly BenchProtocol[] | string {
+function protocolsOrModule(text: string): readonly SimulatedProtocolName[] | string {
   return looksLikePath(text)
-    ? protocolAmong(BENCH_PROTOCOLS, text)
-    : listOf('--protocol', BENCH_PROTOCOLS)(text);
+    ? protocolAmong(SIMULATED_PROTOCOL_NAMES, text)
+    : listOf('--protocol', SIMULATED_PROTOCOL_NAMES)(text);
 }
 
 const HOSTS_USAGE =
-  '--hosts requires --protocol paxos, raft, 2pc, eventual or a module and --journal lmdb, and cannot be combined with --nodes';
+  '--hosts requires --journal lmdb, and cannot be combined with --nodes or --protocol actors';
 
 function checkPlacement({ journal, data, nodes, hosts }: Omit<BenchArguments, 'protocol'>): void {
   if (journal === 'memory' && data !== undefined)
@@ -271,8 +275,11 @@ function checkPlacement({ journal, data, nodes, hosts }: Omit<BenchArguments, 'p
 
 async function runBench(options: BenchArguments, signal: AbortSignal): Promise<number> {
   const { journal } = options;
-  if (options.protocol.includes('2pc') && (options.nodes ?? TRANSACTION_NODES_MIN) < TRANSACTION_NODES_MIN)
-    throw new UsageError('--protocol 2pc requires --nodes 2 or more: a leader and its followers');
+  const transactional = options.protocol.find((name) => name === '2pc' || name === 'paxos-commit');
+  if (transactional !== undefined && (options.nodes ?? TRANSACTION_NODES_MIN) < TRANSACTION_NODES_MIN)
+    throw new UsageError(
+      `--protocol ${transactional} requires --nodes 2 or more: a leader and its followers`,
+    );
   if (!options.protocol.includes('2pc') && options.coordinator !== undefined)
     throw new UsageError('--coordinator requires --protocol 2pc');
   const needsDatabase = POSTGRES_OPERATIONS.some((name) => options.operations?.includes(name));
@@ -284,7 +291,12 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
     throw new UsageError(`--postgres and --operations ${POSTGRES_OPERATIONS.join(', ')} require each other`);
   checkPeer(options);
   checkTestbed(options);
-  for (const protocol of options.protocol) operationsOf(protocol, options.operations);
+  const systems = options.protocol.flatMap((name): MeasuredKind[] => {
+    if (name === 'actors') return [{ protocol: name }];
+    const coordinators = name === '2pc' ? options.coordinator : undefined;
+    return coordinators?.map((coordinator) => choiceOf(name, coordinator)) ?? [choiceOf(name)];
+  });
+  for (const { protocol } of systems) operationsOf(protocol, options.operations);
   if (journal === 'memory' && options.operations?.includes('restart') === true)
     throw new UsageError(
       '--operations restart requires --journal lmdb. In-memory journals do not survive a restart',
@@ -294,11 +306,6 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   const rows: AnyRow[] = [];
   const notes: string[] = [];
   const note = (line: string) => void notes.push(line);
-  const systems = options.protocol.flatMap((protocol): MeasuredKind[] =>
-    protocol === '2pc'
-      ? (options.coordinator ?? ['single' as const]).map((coordinator) => ({ protocol, coordinator }))
-      : [{ protocol }],
-  );
   for (const [index, system] of systems.entries()) {
     const progress = (what: string, done: number) =>
       bar.update((index + done) / systems.length, `${nameOf(system)}: ${what}`);
@@ -323,7 +330,7 @@ function checkPeer({ protocol, hosts, peer }: BenchArguments): void {
   const isLog = protocol.every((name) => name !== 'eventual' && name !== 'actors');
   if (hosts !== undefined && protocol.includes('actors')) throw new UsageError(HOSTS_USAGE);
   if (peer === undefined) return;
-  if (!isLog) throw new UsageError('--peer requires --protocol paxos, raft or 2pc');
+  if (!isLog) throw new UsageError('--peer requires --protocol paxos, raft, 2pc or paxos-commit');
   if (!hasEtcd())
     throw new UsageError('--peer etcd: `etcd` was not found on the PATH. On Debian, install etcd-server');
 }
@@ -331,8 +338,7 @@ function checkPeer({ protocol, hosts, peer }: BenchArguments): void {
 /** @throws UsageError if `--on` is combined with a measurement that needs this machine. */
 function checkTestbed({ testbed, protocol, peer, operations = [] }: BenchArguments): void {
   if (testbed === undefined) return;
-  if (protocol.includes('actors'))
-    throw new UsageError('--on requires --protocol paxos, raft, 2pc, eventual or a module');
+  if (protocol.includes('actors')) throw new UsageError('--on cannot be combined with --protocol actors');
   if (peer !== undefined)
     throw new UsageError(
       '--peer cannot be combined with --on, because the peer would run on this machine. Use --hosts',

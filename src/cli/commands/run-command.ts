@@ -5,11 +5,12 @@ import { inert } from '../../../actors/support/inert.ts';
 import type { Hosting } from '../../cluster/create-on-hosts.ts';
 import type { TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { CLUSTER_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import { scriptSession } from '../../tools/inspector/sessions/script-session.ts';
 import { compareLines, drawComparison } from '../../tools/scenario/compare.ts';
 import { readExpected } from '../../tools/scenario/folder.ts';
 import type { Progress } from '../../tools/scenario/run-script.ts';
-import { parseScenario, scenarioProtocols } from '../../tools/scenario/scenario.ts';
+import { parseScenario } from '../../tools/scenario/scenario.ts';
 import { Master } from '../../tools/shell/master.ts';
 import { isTerminal, runShell } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
@@ -45,7 +46,7 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
       '[path]',
       'a script, - for standard input, or a folder in which each NAME.test is checked against NAME.sol; omit it at a terminal to type the commands',
     )
-    .addOption(protocolOption(scenarioProtocols, 'override the protocol that the script names'))
+    .addOption(protocolOption(CLUSTER_PROTOCOL_NAMES, 'override the protocol that the script names'))
     .addOption(journalOption())
     .option('--hosts', 'run each node in its own process instead of a thread; crashes use kill -9', false)
     .option('--expect <file>', 'compare the output with this file; exit with status 1 if it differs')

@@ -20,6 +20,11 @@ import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import type { MemberPlace } from '../../cluster/start-member.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
+import {
+  CLUSTER_PROTOCOL_NAMES,
+  type ClusterProtocolName,
+  choiceOf,
+} from '../../tools/built-in-protocols.ts';
 import { loadDefinedProtocol, programOf } from '../../tools/simulation/own-protocol/load-protocol.ts';
 import { withConfigFile } from '../config-file.ts';
 import { journalOption } from '../input.ts';
@@ -37,7 +42,7 @@ interface ServeArguments extends NetworkArguments {
   readonly members: Members;
   readonly data?: string;
   readonly journal: JournalKind;
-  readonly protocol: ProtocolName | '2pc' | 'eventual' | FileUrl;
+  readonly protocol: ClusterProtocolName | FileUrl;
   readonly coordinator?: CoordinatorKind;
   readonly join: boolean;
   readonly listen?: string;
@@ -60,7 +65,7 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
     .requiredOption('--members <list>', 'all nodes: 0=host0:7400,1=host1:7400,2=host2:7400', memberList)
     .option('--data <folder>', 'data folder of this node (required, except with --journal memory)')
     .addOption(journalOption())
-    .addOption(protocolOption([...PROTOCOL_NAMES, '2pc', 'eventual'], 'protocol').default('raft'))
+    .addOption(protocolOption(CLUSTER_PROTOCOL_NAMES, 'protocol').default('raft'))
     .addOption(
       new Option('--coordinator <kind>', '2pc coordinator, as for `synod start`').choices(COORDINATOR_KINDS),
     )
@@ -183,13 +188,14 @@ function join(
     });
   const nodeOptions = { ...place, dataDir: resolve(data) };
   if (isFileUrl(protocol)) return joinModule(protocol, nodeOptions, log);
-  switch (protocol) {
+  const choice = choiceOf(protocol, coordinator);
+  switch (choice.protocol) {
     case '2pc':
-      return joinCluster({ protocol, ...nodeOptions, ...(coordinator !== undefined && { coordinator }) });
+      return joinCluster({ ...choice, ...nodeOptions });
     case 'eventual':
-      return joinCluster({ protocol, ...nodeOptions });
+      return joinCluster({ ...choice, ...nodeOptions });
     default:
-      return joinCluster({ protocol, ...nodeOptions, ...replicated });
+      return joinCluster({ ...choice, ...nodeOptions, ...replicated });
   }
 }
 

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
 import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../../support/exit-status.ts';
-import { SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
+import { CLUSTER_PROTOCOL_NAMES, SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import type { Session } from '../../tools/inspector/sessions/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/sessions/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../tools/inspector/sessions/simulated-program-session.ts';
@@ -84,14 +84,13 @@ async function inspect(options: SimulateArguments, signal: AbortSignal): Promise
 }
 
 async function sessionOf({ protocol, seed = 1, nodes }: SimulateArguments): Promise<Session> {
-  const inspected = SIMULATED_PROTOCOL_NAMES.filter((name) => name !== 'actors');
-  const known = inspected.find((name) => name === protocol);
+  const known = CLUSTER_PROTOCOL_NAMES.find((name) => name === protocol);
   if (known !== undefined)
     return simulatedClusterSession({ protocol: known, seed, nodes: nodes ?? 3, prompt: pagePrompt });
   const loaded = await protocolOf(protocol);
   if (isDefinedProtocol(loaded)) return simulatedProgramSession(loaded, seed, nodes);
   throw new UsageError(
-    `--inspect supports ${inspected.join(', ')}, and protocols from defineProtocol. For other protocols, inspect a trace with synod replay`,
+    `--inspect supports ${CLUSTER_PROTOCOL_NAMES.join(', ')}, and protocols from defineProtocol. For other protocols, inspect a trace with synod replay`,
   );
 }
 

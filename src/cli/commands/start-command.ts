@@ -13,12 +13,16 @@ import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { creatorOn, startProgramOn } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
 import { programWarningEmitter } from '../../cluster/node-warnings.ts';
-import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
 import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { interruptible, UsageError } from '../../support/exit-status.ts';
+import {
+  CLUSTER_PROTOCOL_NAMES,
+  type ClusterProtocolName,
+  choiceOf,
+} from '../../tools/built-in-protocols.ts';
 import { isTerminal } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import {
@@ -38,7 +42,7 @@ const NODES = 3;
 const HISTORY_FILE = 'shell-history';
 
 interface StartArguments extends InspectArguments, TestbedOptions {
-  readonly protocol: ProtocolName | '2pc' | 'eventual' | FileUrl;
+  readonly protocol: ClusterProtocolName | FileUrl;
   readonly nodes?: number;
   readonly coordinator?: CoordinatorKind;
   readonly journal: JournalKind;
@@ -48,15 +52,14 @@ interface StartArguments extends InspectArguments, TestbedOptions {
 
 /** `synod start`: runs a cluster with an interactive shell. */
 export function startCommand(setExitStatus: (status: number) => void): Command {
-  const protocols = [...PROTOCOL_NAMES, '2pc', 'eventual'];
   const command = new Command('start')
     .description(
       'Start a cluster in this process or on hosts, with an interactive shell to use it, inject faults and watch it.',
     )
-    .addOption(protocolOption(protocols, 'protocol').default('paxos'))
+    .addOption(protocolOption(CLUSTER_PROTOCOL_NAMES, 'protocol').default('paxos'))
     .option(
       '--nodes <number>',
-      'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc, includes the leader (default: 3, or the first of the sizes of a module; with --on, at least one for each host)',
+      'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc and paxos-commit, includes the leader (default: 3, or the first of the sizes of a module; with --on, at least one for each host)',
       nodeCount('--nodes'),
     )
     .addOption(
@@ -81,8 +84,8 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
   const { protocol, nodes = NODES, coordinator, journal, data, trace } = options;
   if (journal === 'memory' && data !== undefined)
     throw new UsageError('--data requires --journal lmdb. In-memory journals are not persisted');
-  if (protocol === '2pc' && nodes < TRANSACTION_NODES_MIN)
-    throw new UsageError('--protocol 2pc requires --nodes 2 or more: a leader and its followers');
+  if (!isFileUrl(protocol) && choiceOf(protocol).protocol === '2pc' && nodes < TRANSACTION_NODES_MIN)
+    throw new UsageError(`--protocol ${protocol} requires --nodes 2 or more: a leader and its followers`);
   if (protocol !== '2pc' && coordinator !== undefined)
     throw new UsageError('--coordinator requires --protocol 2pc');
   if (options.on !== undefined && data !== undefined)
@@ -132,18 +135,14 @@ async function clusterOf(
       onWarning: programWarningEmitter(),
     });
   }
-  switch (protocol) {
+  const choice = choiceOf(protocol, coordinator);
+  switch (choice.protocol) {
     case '2pc':
-      return create({
-        protocol,
-        nodes,
-        ...(coordinator === undefined ? {} : { coordinator }),
-        ...clusterOptions,
-      });
+      return create({ ...choice, nodes, ...clusterOptions });
     case 'eventual':
-      return create({ protocol, nodes, ...clusterOptions });
+      return create({ ...choice, nodes, ...clusterOptions });
     default:
-      return create({ protocol, nodes, application: [kv, chatroom, chatService], ...clusterOptions });
+      return create({ ...choice, nodes, application: [kv, chatroom, chatService], ...clusterOptions });
   }
 }
 
@@ -162,11 +161,11 @@ function events(): ClusterEvents {
 
 function greetingOf({ protocol, coordinator }: StartArguments, cluster: AnyCluster): string {
   const nodes = cluster.nodes.length;
-  switch (protocol) {
+  switch (coordinator === 'replicated' ? 'paxos-commit' : protocol) {
+    case 'paxos-commit':
+      return `${nodes} nodes running Paxos Commit; any node can lead the other ${nodes - 1}`;
     case '2pc':
-      return coordinator === 'replicated'
-        ? `${nodes} nodes running Paxos Commit; any node can lead the other ${nodes - 1}`
-        : `node 0 leads ${nodes - 1} followers using two-phase commit`;
+      return `node 0 leads ${nodes - 1} followers using two-phase commit`;
     case 'eventual':
       return `${nodes} servers accept writes independently; you are connected to server 0`;
     default:

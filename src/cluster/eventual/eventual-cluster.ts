@@ -16,6 +16,9 @@ import { areStable, EventualServers, MEMBERS_MS_MAX } from './eventual-servers.t
 /** The role on each server that handles client requests. */
 const CLIENT_ROLE = 'replica';
 const READING = 'reading the entries';
+/** The message types that carry writes between servers, or acknowledge them. */
+export const EVENTUAL_MESSAGES: readonly string[] = ['entries', 'receipt', 'syncRequest', 'syncPiece'];
+
 const STABILIZE_MS_MAX = 60_000;
 
 /** Options for {@link EventualCluster.client}. */
@@ -200,6 +203,10 @@ export class EventualCluster extends NodeGroup {
         return false;
       });
     });
+  }
+
+  protected override get messageTypes(): readonly string[] {
+    return EVENTUAL_MESSAGES;
   }
 
   /**

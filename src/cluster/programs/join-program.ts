@@ -56,6 +56,6 @@ export async function joinProgram(options: JoinProgramOptions): Promise<ProgramC
     protocol: protocolOfProgram(options.name),
     program: referenceTo(options),
     make: (host, group, afterwards) =>
-      new ProgramCluster(host, { ...group, protocol: options.name }, afterwards),
+      new ProgramCluster(host, { ...group, protocol: options.name, messages: options.messages }, afterwards),
   }));
 }

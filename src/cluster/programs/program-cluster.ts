@@ -34,6 +34,7 @@ export interface RequestOptions {
 
 export interface ProgramClusterOptions extends NodeGroupOptions {
   readonly protocol: string;
+  readonly messages?: readonly string[] | undefined;
   /** Starts the name of each request. It must differ from that of any earlier cluster on the same data. Random by default. */
   readonly requestPrefix?: string;
   /** The default for {@link RequestOptions.timeoutMs}. */
@@ -81,20 +82,32 @@ const REQUEST_OPTIONS = optionsOf<RequestOptions>({ timeoutMs: DURATION, retryMs
 export class ProgramCluster extends NodeGroup {
   /** The name of the program. */
   readonly protocol: string;
+  readonly #messages: readonly string[] | undefined;
   readonly #requestPrefix: string;
   readonly #defaults: Required<RequestOptions>;
   #requests = 0;
 
   constructor(
     host: Host,
-    { protocol, requestPrefix = randomUUID(), timeoutMs = TIMEOUT_MS, ...options }: ProgramClusterOptions,
+    {
+      protocol,
+      messages,
+      requestPrefix = randomUUID(),
+      timeoutMs = TIMEOUT_MS,
+      ...options
+    }: ProgramClusterOptions,
     afterwards?: () => Promise<void>,
   ) {
     // There is no default role for clients, because each request names its recipient.
     super(host, '', options, afterwards);
     this.protocol = protocol;
+    this.#messages = messages;
     this.#requestPrefix = requestPrefix;
     this.#defaults = { timeoutMs, retryMs: RETRY_MS };
+  }
+
+  protected override get messageTypes(): readonly string[] | undefined {
+    return this.#messages;
   }
 
   /** Starts the nodes of this process, and connects to the others. The functions that create a cluster call it. */

@@ -5,6 +5,7 @@ import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import {
   anything,
   checkOptions,
+  listOf,
   optionsOf,
   type Rule,
   type Rules,
@@ -26,6 +27,8 @@ export interface ProgramOptions {
   readonly program: URL | string;
   /** Plain data that the `program` function receives as its second argument. */
   readonly options?: unknown;
+  /** The message types that `crashBefore` and `crashAfter` accept. By default, they accept any type. */
+  readonly messages?: readonly string[] | undefined;
 }
 
 /** Options for {@link startProgram}. */
@@ -47,6 +50,7 @@ export const PROGRAM_RULES: Rules<ProgramOptions> = {
   }),
   program: MODULE,
   options: anything,
+  messages: listOf('message types', text.accepts),
 };
 
 const START_OPTIONS = required(
@@ -101,7 +105,8 @@ export function startProgramWith(
   return startNodes(
     // An arbitrary protocol cannot be assumed to recover a node that has lost its files.
     { protocol, nodes, program: referenceTo(options), damaged: 'refuse', events, threads: options },
-    (host, group, afterwards) => new ProgramCluster(host, { ...group, protocol: options.name }, afterwards),
+    (host, group, afterwards) =>
+      new ProgramCluster(host, { ...group, protocol: options.name, messages: options.messages }, afterwards),
     (cluster) => cluster.start(),
   );
 }

@@ -158,14 +158,8 @@ export class TransactionCluster extends NodeGroup {
     });
   }
 
-  /** Crashes a node just before it next sends a message of this type to another node. */
-  crashBefore(node: number, message: TransactionMessageType): void {
-    this.crashAtMessage(node, 0, message, TRANSACTION_MESSAGES);
-  }
-
-  /** Crashes a node just after it has next sent a message of this type to one other node. */
-  crashAfter(node: number, message: TransactionMessageType): void {
-    this.crashAtMessage(node, 1, message, TRANSACTION_MESSAGES);
+  protected override get messageTypes(): readonly string[] {
+    return TRANSACTION_MESSAGES;
   }
 
   /**

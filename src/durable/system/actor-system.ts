@@ -11,7 +11,7 @@ import { type ActorSystemStatus, BaseActorSystem, type SystemOptions } from './b
  */
 export class ActorSystem<Module = Record<string, AnyStateMachine>, Status = ActorSystemStatus>
   extends BaseActorSystem<Module, Status>
-  implements Pick<NodeGroup, keyof NodeGroup>
+  implements Omit<NodeGroup, 'crashBefore' | 'crashAfter'>
 {
   /** Not for direct use. */
   static open<Module, Status>(

@@ -241,7 +241,7 @@ function execute(run: EventualRun, command: StoreCommand): void | Promise<void> 
     case 'joinServer':
       return run.joinServer(command.server);
     case 'killServer':
-      return run.killServer(command.server);
+      return run.faults.crash(command.server);
     case 'joinClient':
       return run.connectClient(command.client, command.server);
     case 'breakConnection':

@@ -3,8 +3,10 @@
  * output to these names. See `Language`.
  */
 
+import { CLUSTER_PROTOCOL_NAMES, type ClusterProtocolName } from '../built-in-protocols.ts';
+
 /** `module` stands for every protocol of a user. */
-export type ProtocolKind = 'paxos' | 'raft' | '2pc' | 'paxos-commit' | 'eventual' | 'module';
+export type ProtocolKind = ClusterProtocolName | 'module';
 
 export interface Action {
   readonly name: string;
@@ -27,7 +29,7 @@ export interface Subject {
 
 const LOGS = ['paxos', 'raft'] as const;
 const COMMITS = ['2pc', 'paxos-commit'] as const;
-const BUILT_IN = [...LOGS, ...COMMITS, 'eventual'] as const;
+const BUILT_IN = CLUSTER_PROTOCOL_NAMES;
 const ALL = [...BUILT_IN, 'module'] as const;
 
 const STOP_PROCESS = "Stop the node's process on its host, as with kill -9";
@@ -179,20 +181,20 @@ export const SUBJECTS: readonly Subject[] = [
         scripts: ALL,
         remotely: 'Let the traffic between the two hosts pass, and the nodes reconnect',
       },
-      { name: 'drop', meaning: 'drop the messages in one direction of a link', prompts: [], scripts: LOGS },
-      { name: 'pass', meaning: 'let the messages in one direction pass again', prompts: [], scripts: LOGS },
+      { name: 'drop', meaning: 'drop the messages in one direction of a link', prompts: [], scripts: ALL },
+      { name: 'pass', meaning: 'let the messages in one direction pass again', prompts: [], scripts: ALL },
       {
         name: 'crashBefore',
         meaning: 'crash a node just before it next sends a message',
-        prompts: [...LOGS, ...COMMITS],
-        scripts: [...LOGS, ...COMMITS],
+        prompts: ALL,
+        scripts: ALL,
         remotely: STOP_PROCESS,
       },
       {
         name: 'crashAfter',
         meaning: 'crash a node just after it next sends a message to one node',
-        prompts: [...LOGS, ...COMMITS],
-        scripts: [...LOGS, ...COMMITS],
+        prompts: ALL,
+        scripts: ALL,
         remotely: STOP_PROCESS,
       },
       {

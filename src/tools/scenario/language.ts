@@ -80,15 +80,14 @@ export class Language<Scope, Run> {
   obstacleTo({ name, prompts, scripts, remotely }: Action): string | undefined {
     const protocols = [...new Set([...prompts, ...scripts])];
     if (!protocols.includes(this.protocol)) {
-      const others = protocols.filter((other) => other !== 'paxos-commit');
-      const choice = others[0] === 'module' ? 'FILE' : others[0];
+      const choice = protocols[0] === 'module' ? 'FILE' : protocols[0];
       const staysScripted = this.place === 'master' && scripts.length > 0;
       const program = staysScripted || prompts.length === 0 ? 'run' : 'start';
       const remedy =
         this.place === 'script' && scripts.length > 0
           ? `Begin the script with "# protocol: ${choice}"`
           : `To try it, run \`npx synod ${program} --protocol ${choice}\``;
-      return `${name} is a command of ${LIST.format(others.map(titleOf))}, not of ${titleOf(this.protocol)}. ${remedy}`;
+      return `${name} is a command of ${LIST.format(protocols.map(titleOf))}, not of ${titleOf(this.protocol)}. ${remedy}`;
     }
     if (this.place !== 'remote' || remotely === undefined) return undefined;
     return `${name} is not possible here, because the nodes run in other processes. ${remotely}. \`npx synod start\` has this command`;
@@ -123,6 +122,5 @@ function lettersOf(word: string): string {
 }
 
 function titleOf(protocol: ProtocolKind): string {
-  if (protocol === 'paxos-commit') return 'Paxos Commit';
   return protocol === 'module' ? 'your own protocols' : protocol;
 }

@@ -10,6 +10,7 @@ import type { SynodError } from '../../../actors/support/errors.ts';
 import { looksLikePath, moduleExists, moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { linesOf } from '../../support/text.ts';
+import { CLUSTER_PROTOCOL_NAMES, type ClusterProtocolName, nameOfChoice } from '../built-in-protocols.ts';
 import type { ProtocolKind } from './actions.ts';
 import { openChatCluster } from './chat/chat-cluster.ts';
 import { chatGrammar } from './chat/chat-grammar.ts';
@@ -44,21 +45,19 @@ export interface Scenario {
 }
 
 /** The grammar for each protocol. */
-const grammars: Readonly<Record<string, (file: string, headings: Headings) => AnyGrammar>> = {
+const grammars: Readonly<Record<ClusterProtocolName, (file: string, headings: Headings) => AnyGrammar>> = {
   paxos: () => chatGrammar(openChatCluster('paxos'), 'paxos'),
   raft: () => chatGrammar(openChatCluster('raft'), 'raft'),
-  '2pc'(file, headings) {
-    const coordinator = coordinatorOf(file, headings);
-    return transactionGrammar(
-      openTransactionCluster(coordinator),
-      coordinator === 'single' ? '2pc' : 'paxos-commit',
-    );
-  },
+  '2pc': (file, headings) => commitGrammar(coordinatorOf(file, headings)),
+  'paxos-commit': () => commitGrammar('replicated'),
   eventual: () => eventualGrammar({ open: openStore }),
 };
 
-function openTransactionCluster(coordinator: CoordinatorKind): OpenTransactionCluster {
-  return ({ nodes, ...placement }) => creatorIn(placement)({ protocol: '2pc', nodes, coordinator });
+function commitGrammar(coordinator: CoordinatorKind): AnyGrammar {
+  const choice = { protocol: '2pc', coordinator } as const;
+  const open: OpenTransactionCluster = ({ nodes, ...placement }) =>
+    creatorIn(placement)({ ...choice, nodes });
+  return transactionGrammar(open, nameOfChoice(choice));
 }
 
 /**
@@ -75,9 +74,6 @@ function coordinatorOf(file: string, { named }: Headings): CoordinatorKind {
 }
 
 const DEFAULT_PROTOCOL = 'paxos';
-
-/** The protocols that scripts support. */
-export const scenarioProtocols: readonly string[] = Object.keys(grammars);
 
 /**
  * Parses and validates a script. The protocol is taken from the `protocol` argument, then from a `# protocol:
@@ -134,13 +130,16 @@ export interface Dialect {
 
 /** Selects the protocol as {@link parseScenario} does. @throws BadScenarioError if it does not exist. */
 export function dialectOf(file: string, content: string, override?: string): Dialect {
-  const headings = readHeadings(content, { protocol: scenarioProtocols, coordinator: COORDINATOR_KINDS });
+  const headings = readHeadings(content, {
+    protocol: CLUSTER_PROTOCOL_NAMES,
+    coordinator: COORDINATOR_KINDS,
+  });
   const protocol = override ?? protocolOf(file, content, headings);
   return { protocol, grammar: grammarOf(file, protocol, headings), doubts: doubtsOf(headings, protocol) };
 }
 
 function grammarOf(file: string, protocol: string, headings: Headings): AnyGrammar {
-  if (Object.hasOwn(grammars, protocol)) return grammars[protocol]!(file, headings);
+  if (Object.hasOwn(grammars, protocol)) return grammars[protocol as ClusterProtocolName](file, headings);
   if (!moduleExists(protocol))
     throw new BadScenarioError(file, [{ line: undefined, what: unknownProtocol(protocol) }]);
   return programGrammar(moduleUrlOf(protocol));
@@ -158,6 +157,7 @@ function moduleOf(file: string, { name, line }: Heading): string {
 function doubtsOf({ named, doubts }: Headings, protocol: string): readonly Mistake[] {
   const coordinator = named.get('coordinator');
   if (coordinator === undefined || protocol === '2pc') return doubts;
+  if (protocol === 'paxos-commit' && coordinator.name === 'replicated') return doubts;
   return [
     ...doubts,
     { line: coordinator.line, what: `the coordinator directive applies only to 2pc, not to ${protocol}` },
@@ -178,5 +178,5 @@ function protocolOf(file: string, content: string, { named }: Headings): string 
 }
 
 function unknownProtocol(name: string): string {
-  return `unknown protocol "${name}". Use one of ${scenarioProtocols.join(', ')}, or the path of a module`;
+  return `unknown protocol "${name}". Use one of ${CLUSTER_PROTOCOL_NAMES.join(', ')}, or the path of a module`;
 }

@@ -40,7 +40,12 @@ export class ScriptSimulator {
     });
     return this.#start({
       world,
-      cluster: new ProgramCluster(world, { ...events, protocol: program.name, requestPrefix: 'request' }),
+      cluster: new ProgramCluster(world, {
+        ...events,
+        protocol: program.name,
+        messages: program.messages,
+        requestPrefix: 'request',
+      }),
     });
   }
 

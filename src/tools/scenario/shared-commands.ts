@@ -2,7 +2,7 @@ import type { ChatService } from '../../applications/chat-service/client.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../client/limits.ts';
 import { type ServiceRun, serviceCommands } from './chat/service-commands.ts';
 import { type Argument, bounded, type Command, command } from './command.ts';
-import { type LinkRun, linkCommands } from './link-commands.ts';
+import { type SleepRun, sleepCommand } from './sleep-command.ts';
 import { scriptKey, scriptValue } from './store-arguments.ts';
 
 /**
@@ -19,7 +19,7 @@ export const unreachable: unique symbol = Symbol('unreachable');
 export type Unreachable = typeof unreachable;
 
 /** The context that the shared commands run in. */
-export interface SharedRun extends LinkRun, ServiceRun {
+export interface SharedRun extends SleepRun, ServiceRun {
   print(line: string): void;
   store(client: number): ScriptStore;
   /**
@@ -33,18 +33,15 @@ const key = bounded(scriptKey, KEY_BYTES_MAX);
 const value = bounded(scriptValue, VALUE_BYTES_MAX);
 
 /**
- * Returns the commands common to all replicated-log protocols. A grammar supplies its own id arguments and
+ * Returns the commands common to all replicated-log protocols. A grammar supplies the argument for a client, and
  * may override commands.
  */
-export function sharedCommands<Scope>(ids: {
-  client: Argument<Scope, number>;
-  server: Argument<Scope, number>;
-}) {
+export function sharedCommands<Scope>(clientId: Argument<Scope, number>) {
   const define = command<Scope, SharedRun, [number, string, string]>;
   const defineKey = command<Scope, SharedRun, [number, string]>;
   const service = serviceCommands<Scope, SharedRun>();
   const del = defineKey({
-    arguments: [ids.client, key],
+    arguments: [clientId, key],
     example: '0 colour',
     details: 'Waits for the commit.',
     async act(run, client, name) {
@@ -54,7 +51,7 @@ export function sharedCommands<Scope>(ids: {
   return {
     ...service,
     set: define({
-      arguments: [ids.client, key, value],
+      arguments: [clientId, key, value],
       example: '0 colour blue',
       details: 'Waits for the commit.',
       async act(run, client, name, stored) {
@@ -62,7 +59,7 @@ export function sharedCommands<Scope>(ids: {
       },
     }),
     get: defineKey({
-      arguments: [ids.client, key],
+      arguments: [clientId, key],
       example: '0 colour',
       details: 'Prints key:value, key:ERR_KEY if it has no value, or key:ERR_CONN if no server can respond.',
       async act(run, client, name) {
@@ -73,7 +70,7 @@ export function sharedCommands<Scope>(ids: {
     }),
     del,
     delete: overloadByArity(service.delete, del),
-    ...linkCommands(ids.server),
+    sleep: sleepCommand,
   };
 }
 

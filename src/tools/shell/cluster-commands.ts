@@ -7,8 +7,8 @@ import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
+import { nameOfChoice } from '../built-in-protocols.ts';
 import type { ProtocolKind } from '../scenario/actions.ts';
-import { crashCommands } from '../scenario/chat/fault-arguments.ts';
 import type { Commands } from '../scenario/command.ts';
 import { type Bound, bindCommand, runningOn } from '../scenario/command.ts';
 import { LineError, withHint } from '../scenario/errors.ts';
@@ -20,7 +20,6 @@ import { reworded } from './remedies.ts';
 import type { TypedCommand } from './script-writer.ts';
 import { type ReplicationSystem, shellCommands } from './shell-commands.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
-import { node, scheduleCrash } from './shell-language.ts';
 import { transactionCommands } from './transaction-commands.ts';
 
 /** The shell's sender name in the chat room. */
@@ -36,14 +35,7 @@ export interface ClusterCommands {
 
 export function commandsOf(cluster: AnyCluster): ClusterCommands {
   if (cluster instanceof Cluster)
-    return withSystem(
-      cluster.protocol,
-      {
-        ...shellCommands,
-        ...crashCommands<ShellScope, ReplicationSystem & ShellOutput>(cluster.protocol, node, scheduleCrash),
-      },
-      () => replicationSystem(cluster),
-    );
+    return withSystem(cluster.protocol, shellCommands(cluster.protocol), () => replicationSystem(cluster));
   if (cluster instanceof ProgramCluster)
     return withSystem('module', programCommands, async () => ({ cluster }));
   if (cluster instanceof EventualCluster)
@@ -51,8 +43,11 @@ export function commandsOf(cluster: AnyCluster): ClusterCommands {
       cluster,
       client: await cluster.client({ node: cluster.nodes[0]! }),
     }));
-  const protocol = cluster.coordinator === 'single' ? '2pc' : 'paxos-commit';
-  return withSystem(protocol, transactionCommands, async () => ({ cluster, client: await cluster.client() }));
+  const protocol = nameOfChoice(cluster);
+  return withSystem(protocol, transactionCommands(protocol), async () => ({
+    cluster,
+    client: await cluster.client(),
+  }));
 }
 
 export function withSystem<System>(

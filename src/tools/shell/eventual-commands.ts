@@ -4,7 +4,8 @@ import type { StoreValue } from '../../client/eventual/steps.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { type Commands, command, wholeNumber } from '../scenario/command.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
-import { faultCommands, node, type ShellOutput, type ShellScope } from './shell-language.ts';
+import { promptFaults } from './prompt-faults.ts';
+import { node, type ShellOutput, type ShellScope } from './shell-language.ts';
 import { printEntries, printEntry } from './shell-values.ts';
 import { printStatus, statusOf } from './status.ts';
 
@@ -76,11 +77,12 @@ export const eventualCommands: Commands<ShellScope, Session> = {
       note(`server ${id} is up`);
     },
   }),
-  ...faultCommands<Session>(
-    (id, { client }) =>
+  ...promptFaults<Session>('eventual', {
+    describeCrash: (id, { client }) =>
       `server ${id} is down${client.node === id ? '; it was your server, so move to another one' : ''}`,
-    () => '; other servers may still relay between them',
-  ),
+    describeCut: () => '; other servers may still relay between them',
+    settle: ({ cluster }) => cluster.stabilize({ timeoutMs: STABILIZE_MS_MAX }),
+  }),
   allClear: plain({
     arguments: [],
     async act({ cluster, note }) {

@@ -131,7 +131,6 @@ function scriptFileOf(name: string): string {
 }
 
 function headingsOf({ protocol, module }: ExperimentOptions, file: string): string[] {
-  if (protocol === 'paxos-commit') return ['# protocol: 2pc', '# coordinator: replicated'];
   if (protocol !== 'module') return [`# protocol: ${protocol}`];
   const path = relative(dirname(file), pathOf(module) ?? resolve(module));
   const prefix = isAbsolute(path) || path.startsWith(`..${sep}`) ? '' : './';

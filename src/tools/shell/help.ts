@@ -9,6 +9,10 @@ const PROTOCOLS = new Map([
   ['paxos', 'Multi-Paxos agrees on a log while a majority of the nodes is up.'],
   ['raft', 'Raft agrees on a log while a majority of the nodes is up, and can add and remove nodes.'],
   ['2pc', 'Two-phase commit needs the vote of every follower, and blocks if its leader crashes.'],
+  [
+    'paxos-commit',
+    'Paxos Commit needs the vote of every follower, but another node takes over from a crashed leader.',
+  ],
   ['eventual', 'The eventually consistent store accepts writes on any server, also during a partition.'],
 ]);
 

@@ -144,7 +144,7 @@ export class Master implements Interpreter, AsyncDisposable {
     if (this.#running !== undefined)
       throw new LineError(`the cluster already runs ${before.protocol}. Exit to choose another protocol`);
     this.#headings = headings;
-    note(`the protocol is ${grammar.protocol === 'paxos-commit' ? 'Paxos Commit' : protocol}`);
+    note(`the protocol is ${grammar.protocol === 'module' ? protocol : grammar.protocol}`);
   }
 
   /** Returns the running script, or else the one that a line would begin. */

@@ -6,8 +6,9 @@ import type { Commands } from '../scenario/command.ts';
 import { command } from '../scenario/command.ts';
 import { LineReader } from '../scenario/line-reader.ts';
 import { address, jsonOf, message } from '../scenario/programs/program-values.ts';
+import { promptFaults } from './prompt-faults.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
-import { faultCommands, node, statusCommand } from './shell-language.ts';
+import { node, statusCommand } from './shell-language.ts';
 
 type Session = ShellOutput & { readonly cluster: ProgramCluster };
 
@@ -25,6 +26,6 @@ export const programCommands: Commands<ShellScope, Session> = {
       print(jsonOf(await cluster.request(to, request)));
     },
   }),
-  ...faultCommands<Session>((id) => `node ${id} is down`),
+  ...promptFaults<Session>('module', { describeCrash: (id) => `node ${id} is down` }),
   status: statusCommand('"flushes" counts how often a node has written its journal to disk.'),
 };

@@ -5,6 +5,7 @@ import type { Chatroom } from '../../applications/chatroom/client.ts';
 import type { KeyValueStore } from '../../applications/key-value-store/client.ts';
 import type { Client } from '../../client/client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import type { ProtocolName } from '../../cluster/protocols.ts';
 import { NodeDownError, NoQuorumError } from '../../errors.ts';
 import { BOMB_MESSAGES_MAX } from '../scenario/chat/chat-grammar.ts';
 import {
@@ -16,7 +17,8 @@ import {
 } from '../scenario/chat/service-commands.ts';
 import { type Commands, command, optional, runningOn, text, wholeNumber } from '../scenario/command.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
-import { faultCommands, node, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
+import { promptFaults } from './prompt-faults.ts';
+import { node, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
 import { printEntries, printEntry } from './shell-values.ts';
 
 /** Thrown when a command needs a majority and none is connected. */
@@ -46,8 +48,19 @@ const plain = command<ShellScope, ShellSession, []>;
 const stringCommand = command<ShellScope, ShellSession, [string]>;
 const nodeCommand = command<ShellScope, ShellSession, [number]>;
 
-/** Shell commands for a cluster with a replicated log. */
-export const shellCommands: Commands<ShellScope, ShellSession> = {
+/** Returns the shell commands for a cluster with a replicated log. */
+export function shellCommands(protocol: ProtocolName): Commands<ShellScope, ShellSession> {
+  const faults = promptFaults<ShellSession>(protocol, {
+    describeCrash: (id, { cluster }) =>
+      `node ${id} is down${cluster.hasQuorum() ? '' : ', and no majority is left: restart one'}`,
+    describeCut: ({ cluster }) =>
+      cluster.hasQuorum() ? '' : ', and no majority is left: connect some nodes',
+    settle: ({ cluster }) => cluster.settled(),
+  });
+  return { ...commands, ...faults };
+}
+
+const commands: Commands<ShellScope, ShellSession> = {
   get: stringCommand({
     arguments: [key],
     example: 'colour',
@@ -105,11 +118,6 @@ export const shellCommands: Commands<ShellScope, ShellSession> = {
     },
   }),
   ...runningOn(serviceCommands<ShellScope, ServiceRun>(), serviceRunOf),
-  ...faultCommands<ShellSession>(
-    (id, { cluster }) =>
-      `node ${id} is down${cluster.hasQuorum() ? '' : ', and no majority is left: restart one'}`,
-    (cluster) => (cluster.hasQuorum() ? '' : ', and no majority is left: connect some nodes'),
-  ),
   add: plain({
     arguments: [],
     async act({ cluster, note }) {

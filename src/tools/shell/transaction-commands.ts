@@ -1,31 +1,21 @@
 import { SynodError } from '../../../actors/support/errors.ts';
 import type { AbortReason, Transaction } from '../../client/transactions/transaction.ts';
 import type { TransactionClient } from '../../client/transactions/transaction-client.ts';
-import type {
-  TransactionCluster,
-  TransactionMessageType,
-} from '../../cluster/transactions/transaction-cluster.ts';
+import type { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import {
   NoFollowerError,
   NoLeaderError,
   TransactionOpenError,
   UnknownTransactionError,
 } from '../../errors.ts';
-import type { CrashMoment } from '../scenario/chat/fault-arguments.ts';
-import { type Argument, type Command, type Commands, command, labelled } from '../scenario/command.ts';
+import type { ProtocolKind } from '../scenario/actions.ts';
+import { type Argument, type Commands, command, labelled } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
-import { MESSAGE_DETAILS, message, voteDelay } from '../scenario/transactions/fault-arguments.ts';
+import { voteDelay } from '../scenario/transactions/transaction-ids.ts';
 import { journalLine } from '../scenario/transactions/transaction-run.ts';
-import {
-  faultCommands,
-  node,
-  requireUp,
-  type ShellOutput,
-  type ShellScope,
-  scheduleCrash,
-  statusCommand,
-} from './shell-language.ts';
+import { promptFaults } from './prompt-faults.ts';
+import { node, requireUp, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
 import { printEntries, printEntry } from './shell-values.ts';
 
 const LEADER = 0;
@@ -65,8 +55,16 @@ const follower: Argument<ShellScope, number> = {
   },
 };
 
-/** Shell commands for a two-phase commit cluster. */
-export const transactionCommands: Commands<ShellScope, Session> = {
+/** Returns the shell commands for a cluster that runs transactions. */
+export function transactionCommands(protocol: ProtocolKind): Commands<ShellScope, Session> {
+  const faults = promptFaults<Session>(protocol, {
+    describeCrash: (id, { cluster }) => describeCrash(id, cluster),
+    settle: ({ cluster }) => cluster.settled(),
+  });
+  return { ...commands, ...faults };
+}
+
+const commands: Commands<ShellScope, Session> = {
   get: stringCommand({
     arguments: [key],
     example: 'colour',
@@ -130,7 +128,6 @@ export const transactionCommands: Commands<ShellScope, Session> = {
       );
     },
   }),
-  ...faultCommands<Session>((id, { cluster }) => describeCrash(id, cluster)),
   add: plain({
     arguments: [],
     async act({ cluster, note }) {
@@ -156,8 +153,6 @@ export const transactionCommands: Commands<ShellScope, Session> = {
       note(`node ${id} will vote ${ms} ms late; a set starts the next vote`);
     },
   }),
-  crashBefore: crashAt('crashBefore', '0 COMMIT'),
-  crashAfter: crashAt('crashAfter', '1 VOTE-YES'),
   allClear: plain({
     arguments: [],
     async act({ cluster, note }) {
@@ -196,15 +191,6 @@ export const transactionCommands: Commands<ShellScope, Session> = {
     },
   }),
 };
-
-function crashAt(moment: CrashMoment, example: string): Command<ShellScope, Session> {
-  return command<ShellScope, Session, [number, TransactionMessageType]>({
-    arguments: [node, message],
-    example,
-    details: MESSAGE_DETAILS,
-    act: (session, id, type) => scheduleCrash(session, moment, id, type),
-  });
-}
 
 /** Fails fast instead of waiting for a decision that no node can send. */
 async function requireDecided(cluster: TransactionCluster, name: string): Promise<void> {

@@ -2,32 +2,30 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SynodError } from '../../../../actors/support/errors.ts';
 import type { NodeGroup } from '../../../cluster/node-group.ts';
 import { ACTIONS } from '../../scenario/actions.ts';
-import { bindCommand, type Command, command } from '../../scenario/command.ts';
+import { bindCommand, command } from '../../scenario/command.ts';
 import { BadScenarioError, ScenarioFailedError } from '../../scenario/errors.ts';
+import { type FaultRun, faultCommands } from '../../scenario/fault-commands.ts';
 import { Language } from '../../scenario/language.ts';
 import { LineReader } from '../../scenario/line-reader.ts';
-import { type LinkRun, linkCommands } from '../../scenario/link-commands.ts';
 import { type BoundLine, bindLines, type CommandLine } from '../../scenario/parse.ts';
+import { type FaultTarget, ScriptFaults } from '../../scenario/script-faults.ts';
 import { StartScope, server } from '../../scenario/server-ids.ts';
+import { type SleepRun, sleepCommand } from '../../scenario/sleep-command.ts';
 
-interface FaultRun extends LinkRun {
-  readonly nodes: Readonly<Record<'crash' | 'restart' | 'fail', (node: number) => Promise<void>>>;
+interface BenchRun extends FaultRun, SleepRun {
+  fail(node: number): Promise<void>;
 }
 
-function nodeCommand(name: 'crash' | 'restart' | 'fail'): Command<StartScope, FaultRun> {
-  return command<StartScope, FaultRun, [number]>({
-    arguments: [server],
-    act: ({ nodes }, node) => nodes[name](node),
-  });
-}
-
+const { crash, restart, disconnect, connect } = faultCommands('module', server);
 const COMMANDS = {
-  ...linkCommands(server),
-  crash: nodeCommand('crash'),
-  restart: nodeCommand('restart'),
-  fail: nodeCommand('fail'),
+  crash,
+  restart,
+  disconnect,
+  connect,
+  sleep: sleepCommand,
+  fail: command<StartScope, BenchRun, [number]>({ arguments: [server], act: (run, node) => run.fail(node) }),
 };
-const LANGUAGE = new Language<StartScope, FaultRun>(
+const LANGUAGE = new Language<StartScope, BenchRun>(
   'module',
   'script',
   COMMANDS,
@@ -37,7 +35,7 @@ const LANGUAGE = new Language<StartScope, FaultRun>(
 /** A script of faults and pauses, which runs beside the load of a benchmark. */
 export class FaultScript {
   readonly #file: string;
-  readonly #lines: readonly BoundLine<FaultRun>[];
+  readonly #lines: readonly BoundLine<BenchRun>[];
   readonly #repairs: (() => Promise<void>)[] = [];
 
   /** @throws BadScenarioError listing every invalid line. */
@@ -62,21 +60,24 @@ export class FaultScript {
    * @throws ScenarioFailedError if a command fails.
    */
   async run(cluster: NodeGroup, signal: AbortSignal, ended: (line: CommandLine) => void): Promise<void> {
-    const run: FaultRun = {
-      nodes: {
-        crash: (node) => {
-          this.#repairs.push(() => cluster.restart(node));
-          return cluster.crash(node);
-        },
-        restart: (node) => cluster.restart(node),
-        fail: (node) => cluster.fail(node),
+    const target: FaultTarget = {
+      crash: (node) => {
+        this.#repairs.push(() => cluster.restart(node));
+        return cluster.crash(node);
       },
-      sleep: (ms) => sleep(ms, undefined, { signal }),
       disconnect: (a, b) => {
         this.#repairs.push(() => cluster.connect(a, b));
         return cluster.disconnect(a, b);
       },
+      restart: (node) => cluster.restart(node),
       connect: (a, b) => cluster.connect(a, b),
+      crashBefore: (node, message) => cluster.crashBefore(node, message),
+      crashAfter: (node, message) => cluster.crashAfter(node, message),
+    };
+    const run: BenchRun = {
+      faults: new ScriptFaults(() => target),
+      fail: (node) => cluster.fail(node),
+      sleep: (ms) => sleep(ms, undefined, { signal }),
     };
     for (const step of this.#lines) {
       try {

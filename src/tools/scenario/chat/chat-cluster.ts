@@ -13,7 +13,6 @@ import { hasCode } from '../errors.ts';
 import { creatorIn } from '../open-cluster.ts';
 import { type ScriptStore, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
-import type { CrashMoment } from './fault-arguments.ts';
 
 const UNREACHABLE = ['SYNOD_NO_QUORUM', 'SYNOD_TIMEOUT'];
 
@@ -76,8 +75,12 @@ class ClusterSystem implements ChatSystem {
     }
   }
 
-  crashAt(moment: CrashMoment, server: number, message: string): void {
-    this.#cluster[moment](server, message);
+  crashBefore(server: number, message: string): void {
+    this.#cluster.crashBefore(server, message);
+  }
+
+  crashAfter(server: number, message: string): void {
+    this.#cluster.crashAfter(server, message);
   }
 
   hasQuorum(): boolean {

@@ -1,14 +1,11 @@
-import { CLIENTS } from '../../../../actors/core/host.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import { SynodError } from '../../../../actors/support/errors.ts';
 import { ChatStatus } from '../../../applications/chat-service/chat-status.ts';
 import { type ChatServiceClient, chatServiceThrough } from '../../../applications/chat-service/client.ts';
-import type { LinkEndpoint } from '../../../cluster/link-controls.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import { clockOf, sleepIn } from '../script-clock.ts';
+import { ScriptFaults } from '../script-faults.ts';
 import { type ScriptStore, type SharedRun, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
-import type { CrashMoment } from './fault-arguments.ts';
 import { describeResponse, linesOfResponse, type ServiceResponse } from './service-commands.ts';
 
 /** The polling interval of waits. */
@@ -29,6 +26,10 @@ export class ChatRun implements ScenarioRun, SharedRun {
     const result = await this.#orUnreachable(async () => work(await this.#ownClient()));
     return result === unreachable ? ChatStatus.failed : result;
   });
+  readonly faults = new ScriptFaults(() => this.#cluster, {
+    beforeChange: () => this.#allChosen(),
+    beforeCountdown: () => this.allClear(),
+  });
   readonly #environment: Environment;
   readonly #open: OpenChatSystem;
   #system: ChatSystem | undefined;
@@ -39,8 +40,6 @@ export class ChatRun implements ScenarioRun, SharedRun {
   readonly #outstanding = new Set<Promise<void>>();
   /** The number of slots in the room that are known to be filled. */
   #length = 0;
-  /** The directions between the clients and the servers that are cut, each as `from to`. */
-  readonly #clientCuts = new Set<string>();
   #failure: { readonly cause: unknown } | undefined;
 
   constructor(environment: Environment, open: OpenChatSystem) {
@@ -80,40 +79,8 @@ export class ChatRun implements ScenarioRun, SharedRun {
     if (this.#outstanding.size >= OUTSTANDING_MAX) return this.#allChosen();
   }
 
-  async crashServer(server: number): Promise<void> {
-    await this.#allChosen();
-    await this.#cluster.crash(server);
-  }
-
-  async restartServer(server: number): Promise<void> {
-    await this.#allChosen();
-    await this.#cluster.restart(server);
-  }
-
-  async disconnect(serverA: number, serverB: number): Promise<void> {
-    await this.#allChosen();
-    await this.#cluster.disconnect(serverA, serverB);
-  }
-
-  async connect(serverA: number, serverB: number): Promise<void> {
-    await this.#allChosen();
-    await this.#cluster.connect(serverA, serverB);
-  }
-
-  /** Unlike {@link disconnect}, this does not wait, so it can interrupt work in progress. */
-  changeDirection(from: LinkEndpoint, to: LinkEndpoint, isConnected: boolean): Promise<void> {
-    if (isConnected) this.#clientCuts.delete(`${from} ${to}`);
-    else if ([from, to].includes(CLIENTS)) this.#clientCuts.add(`${from} ${to}`);
-    return this.#cluster[isConnected ? 'connect' : 'disconnect'](from, to, { oneWay: true });
-  }
-
-  async crashAt(moment: CrashMoment, server: number, message: string): Promise<void> {
-    await this.allClear();
-    this.#cluster.crashAt(moment, server, message);
-  }
-
   async timeBombLeader(messages: number): Promise<void> {
-    this.#assertReachable();
+    this.faults.assertReachable();
     if (messages === 0) await this.#allChosen();
     await this.#cluster.crashLeaderAfter(messages);
   }
@@ -227,7 +194,7 @@ export class ChatRun implements ScenarioRun, SharedRun {
 
   /** Runs work that needs a quorum. Resolves to undefined if the quorum is lost first. */
   async #whileQuorum<Value>(work: () => Promise<Value>): Promise<{ readonly value: Value } | undefined> {
-    this.#assertReachable();
+    this.faults.assertReachable();
     let cancel: Cancel | undefined;
     return new Promise<{ readonly value: Value } | undefined>((resolve, reject) => {
       const { signal } = this.#environment;
@@ -239,15 +206,5 @@ export class ChatRun implements ScenarioRun, SharedRun {
       work().then((value) => resolve({ value }), reject);
       poll();
     }).finally(() => cancel?.());
-  }
-
-  /** Only the clients can find out whether the servers are done, so a wait would otherwise never end. */
-  #assertReachable(): void {
-    const [cut] = this.#clientCuts;
-    if (cut !== undefined)
-      throw new SynodError(
-        'SYNOD_UNREACHABLE',
-        `this command waits for the servers, but a link of the clients is cut. Write "pass ${cut}" before it`,
-      );
   }
 }

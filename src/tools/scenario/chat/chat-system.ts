@@ -1,9 +1,8 @@
 import type { ChatServiceClient } from '../../../applications/chat-service/client.ts';
 import type { Chatroom } from '../../../applications/chatroom/client.ts';
-import type { LinkEndpoint, LinkOptions } from '../../../cluster/link-controls.ts';
 import type { Placement } from '../open-cluster.ts';
+import type { FaultTarget } from '../script-faults.ts';
 import type { ScriptStore } from '../shared-commands.ts';
-import type { CrashMoment } from './fault-arguments.ts';
 
 /** The interface that scripts use to act as a chat room client. */
 export interface ChatMember {
@@ -12,17 +11,12 @@ export interface ChatMember {
 }
 
 /** The interface that scripts use to control a cluster that runs the chat room. */
-export interface ChatSystem extends AsyncDisposable {
+export interface ChatSystem extends FaultTarget, AsyncDisposable {
   join(sender: string): Promise<ChatMember>;
   /** Creates a client that is not a member of the room. */
   client(): Promise<ChatServiceClient>;
-  crash(server: number): Promise<void>;
-  restart(server: number): Promise<void>;
-  disconnect(a: LinkEndpoint, b: LinkEndpoint, options?: LinkOptions): Promise<void>;
-  connect(a: LinkEndpoint, b: LinkEndpoint, options?: LinkOptions): Promise<void>;
   /** Schedules a crash of the leader. Does nothing if there is no leader and none can be elected. */
   crashLeaderAfter(messages: number): Promise<void>;
-  crashAt(moment: CrashMoment, server: number, message: string): void;
   hasQuorum(): boolean;
   /** Resolves when every reachable replica has applied all proposals, or when no progress is possible. */
   settled(): Promise<void>;

@@ -1,7 +1,8 @@
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../machines/eventual/encoding/operations.ts';
-import { bounded, command, wholeNumber } from '../command.ts';
+import { bounded, command } from '../command.ts';
+import { directionCommands, faultCommands } from '../fault-commands.ts';
 import type { Grammar } from '../grammar.ts';
-import { SLEEP_MS_MAX } from '../link-commands.ts';
+import { sleepCommand } from '../sleep-command.ts';
 import { scriptKey, scriptValue } from '../store-arguments.ts';
 import { type Connection, client, connection, SharedIds, server } from './eventual-ids.ts';
 import { EventualRun, type EventualRunOptions } from './eventual-run.ts';
@@ -26,6 +27,7 @@ export const EVENTUAL_COMMANDS = [
   'printStore',
 ] as const;
 
+const faults = faultCommands('eventual', server);
 const none = command<SharedIds, EventualRun, []>;
 const one = command<SharedIds, EventualRun, [number]>;
 const two = command<SharedIds, EventualRun, [number, number]>;
@@ -45,23 +47,17 @@ export function eventualGrammar(options: EventualRunOptions): Grammar<SharedIds,
         example: '1',
         act: (run, id) => run.joinServer(id),
       }),
-      crash: one({
-        arguments: [server],
-        example: '1',
-        act: (run, id) => run.killServer(id),
-      }),
-      restart: one({
-        arguments: [server],
-        example: '1',
-        details: 'Unlike join, it restores no link.',
-        act: (run, id) => run.restartServer(id),
-      }),
+      ...faults,
+      ...directionCommands(server),
+      restart: { ...faults.restart, details: 'Unlike join, it restores no link.' },
+      sleep: sleepCommand,
       move: two({
         arguments: [client, server],
         example: '5 0',
         details: 'Starts client c if necessary. Servers and clients share one range of numbers.',
         act: (run, id, to) => run.connectClient(id, to),
       }),
+      // In these scripts, a client can be one end of a link too.
       disconnect: connectionCommand({
         arguments: [connection],
         example: '0 1',
@@ -99,11 +95,6 @@ export function eventualGrammar(options: EventualRunOptions): Grammar<SharedIds,
         arguments: [client, key],
         example: '5 colour',
         act: (run, id, name) => run.delete(id, name),
-      }),
-      sleep: one({
-        arguments: [wholeNumber('ms', 0, SLEEP_MS_MAX)],
-        example: '100',
-        act: (run, ms) => run.sleep(ms),
       }),
     },
     scope: (original) => new SharedIds(original),

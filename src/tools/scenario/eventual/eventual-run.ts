@@ -1,11 +1,14 @@
+import { CLIENTS } from '../../../../actors/core/host.ts';
 import { SynodError } from '../../../../actors/support/errors.ts';
 import type { EventualClient } from '../../../client/eventual/eventual-client.ts';
 import type { StoreValue } from '../../../client/eventual/steps.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
+import type { LinkEndpoint } from '../../../cluster/link-controls.ts';
 import { hasCode } from '../errors.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import { creatorIn } from '../open-cluster.ts';
 import { sleepIn } from '../script-clock.ts';
+import { type FaultTarget, ScriptFaults } from '../script-faults.ts';
 import type { Connection } from './eventual-ids.ts';
 
 /** The part of a store client that scripts use. */
@@ -22,6 +25,8 @@ export interface StoreSystem
     | 'restart'
     | 'connect'
     | 'disconnect'
+    | 'crashBefore'
+    | 'crashAfter'
     | 'stabilize'
     | 'entries'
     | 'status'
@@ -57,6 +62,10 @@ interface ScriptClient {
  * prints, or that changes a link or a server, first waits until all puts are on disk.
  */
 export class EventualRun implements ScenarioRun {
+  readonly faults = new ScriptFaults(() => this.#faultTarget(), {
+    beforeChange: () => this.writesDone(),
+    beforeCountdown: () => this.stabilize(),
+  });
   readonly #environment: Environment;
   readonly #open: EventualRunOptions['open'];
   readonly #inFlightMax: number;
@@ -79,35 +88,19 @@ export class EventualRun implements ScenarioRun {
     for (const [client, { server }] of this.#clients) if (server === id) await this.#attach(client, id);
   }
 
-  async killServer(id: number): Promise<void> {
-    await this.writesDone();
-    if (this.#has(id)) await this.#system?.crash(id);
-  }
-
-  async restartServer(id: number): Promise<void> {
-    await this.writesDone();
-    if (!this.#has(id))
-      throw new SynodError('SYNOD_NO_SUCH_NODE', `server ${id} has never run. Start it with "join ${id}"`);
-    await this.#system!.restart(id);
-  }
-
   async connectClient(id: number, server: number): Promise<void> {
     await this.writesDone();
     await this.#attach(id, server);
   }
 
   async createConnection(link: Connection): Promise<void> {
-    await this.writesDone();
-    if (link.between === 'client and server') await this.#attach(link.client, link.server);
-    else if (this.#has(link.a) && this.#has(link.b)) await this.#system?.connect(link.a, link.b);
+    if (link.between === 'servers') await this.faults.setLink(link.a, link.b, true);
+    else await this.connectClient(link.client, link.server);
   }
 
   async breakConnection(link: Connection): Promise<void> {
+    if (link.between === 'servers') return this.faults.setLink(link.a, link.b, false);
     await this.writesDone();
-    if (link.between === 'servers') {
-      if (this.#has(link.a) && this.#has(link.b)) await this.#system?.disconnect(link.a, link.b);
-      return;
-    }
     const client = this.#clients.get(link.client);
     if (client?.server !== link.server) return;
     client.server = undefined;
@@ -143,12 +136,13 @@ export class EventualRun implements ScenarioRun {
   }
 
   async sleep(ms: number): Promise<void> {
-    await this.writesDone();
+    if (this.faults.isReachable) await this.writesDone();
     await sleepIn(this.#environment, ms);
   }
 
   /** Waits until all writes are on disk. @throws the error of the first failed write. */
   async writesDone(): Promise<void> {
+    this.faults.assertReachable();
     if (this.#inFlight > 0) await this.#below(1);
     // At a prompt, the run continues after a failure.
     const failure = this.#failure;
@@ -171,6 +165,24 @@ export class EventualRun implements ScenarioRun {
     } finally {
       await this.#system?.[Symbol.asyncDispose]();
     }
+  }
+
+  /** A script may crash or disconnect a server that has not joined yet, which has no effect. */
+  #faultTarget(): FaultTarget {
+    const systemOf = (id: number): StoreSystem => {
+      if (this.#has(id)) return this.#system!;
+      throw new SynodError('SYNOD_NO_SUCH_NODE', `server ${id} has never run. Start it with "join ${id}"`);
+    };
+    const systemWith = (...ends: readonly LinkEndpoint[]): StoreSystem | undefined =>
+      ends.every((end) => end === CLIENTS || this.#has(end)) ? this.#system : undefined;
+    return {
+      crash: async (id) => systemWith(id)?.crash(id),
+      restart: (id) => systemOf(id).restart(id),
+      disconnect: async (a, b, options) => systemWith(a, b)?.disconnect(a, b, options),
+      connect: async (a, b, options) => systemWith(a, b)?.connect(a, b, options),
+      crashBefore: (id, message) => systemOf(id).crashBefore(id, message),
+      crashAfter: (id, message) => systemOf(id).crashAfter(id, message),
+    };
   }
 
   #has(server: number): boolean {

@@ -2,10 +2,11 @@ import type { StateValue } from 'xstate';
 import type { Address, Message } from '../../../../actors/core/address.ts';
 import type { Commands } from '../command.ts';
 import { command, labelled, wholeNumber } from '../command.ts';
+import { directionCommands, faultCommands } from '../fault-commands.ts';
 import type { Grammar } from '../grammar.ts';
 import { LineReader } from '../line-reader.ts';
-import { linkCommands, SLEEP_MS_MAX } from '../link-commands.ts';
 import { StartScope, server, serverCount } from '../server-ids.ts';
+import { SLEEP_MS_MAX, sleepCommand } from '../sleep-command.ts';
 import { ProgramRun } from './program-run.ts';
 import { address, message, stateValue } from './program-values.ts';
 
@@ -13,7 +14,9 @@ const anyAddress = address<StartScope>((node, scope) => server.read(new LineRead
 const numberCommand = command<StartScope, ProgramRun, [number]>;
 
 const commands: Commands<StartScope, ProgramRun> = {
-  ...linkCommands(server),
+  ...faultCommands('module', server),
+  ...directionCommands(server),
+  sleep: sleepCommand,
   start: numberCommand({
     arguments: [labelled(serverCount, 'N')],
     example: '3',
@@ -44,16 +47,6 @@ const commands: Commands<StartScope, ProgramRun> = {
     act(run, ms) {
       run.timeoutMs = ms;
     },
-  }),
-  crash: numberCommand({
-    arguments: [server],
-    example: '1',
-    act: (run, node) => run.cluster.crash(node),
-  }),
-  restart: numberCommand({
-    arguments: [server],
-    example: '1',
-    act: (run, node) => run.cluster.restart(node),
   }),
 };
 

@@ -8,9 +8,9 @@ import { TimeoutError } from '../../../errors.ts';
 import { withinTime } from '../../../support/time-limit.ts';
 import { loadDefinedProtocol, programOf } from '../../simulation/own-protocol/load-protocol.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
-import type { LinkRun } from '../link-commands.ts';
 import { clusterOptionsIn, eventsIn } from '../open-cluster.ts';
 import { clockOf, sleepIn } from '../script-clock.ts';
+import { ScriptFaults } from '../script-faults.ts';
 import { jsonOf, stateText } from './program-values.ts';
 
 const TIMEOUT_MS = 5000;
@@ -19,7 +19,8 @@ const UNREACHABLE = 'ERR_CONN';
 const NO_ACTOR = 'ERR_ACTOR';
 
 /** The state of a running script for a user's protocol. */
-export class ProgramRun implements ScenarioRun, LinkRun {
+export class ProgramRun implements ScenarioRun {
+  readonly faults = new ScriptFaults(() => this.cluster);
   /** Synod cannot know when such a protocol has settled, so only this limit ends a wait. */
   timeoutMs = TIMEOUT_MS;
   readonly #environment: Environment;
@@ -85,14 +86,6 @@ export class ProgramRun implements ScenarioRun, LinkRun {
       }
       await this.sleep(POLL_MS);
     }
-  }
-
-  disconnect(a: number, b: number): Promise<void> {
-    return this.cluster.disconnect(a, b);
-  }
-
-  connect(a: number, b: number): Promise<void> {
-    return this.cluster.connect(a, b);
   }
 
   async describe(): Promise<string> {

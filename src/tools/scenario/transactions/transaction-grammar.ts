@@ -1,13 +1,19 @@
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../client/limits.ts';
-import type { TransactionMessageType } from '../../../cluster/transactions/transaction-cluster.ts';
 import type { ProtocolKind } from '../actions.ts';
 import { bounded, type Commands, command } from '../command.ts';
+import { directionCommands, faultCommands } from '../fault-commands.ts';
 import type { Grammar } from '../grammar.ts';
-import { linkCommands } from '../link-commands.ts';
 import { clientCount } from '../server-ids.ts';
+import { sleepCommand } from '../sleep-command.ts';
 import { scriptKey, scriptValue } from '../store-arguments.ts';
-import { MESSAGE_DETAILS, message, voteDelay } from './fault-arguments.ts';
-import { anyServer, client, follower, followerCount, TransactionScope } from './transaction-ids.ts';
+import {
+  anyServer,
+  client,
+  follower,
+  followerCount,
+  TransactionScope,
+  voteDelay,
+} from './transaction-ids.ts';
 import { type OpenTransactionCluster, TransactionRun } from './transaction-run.ts';
 
 const key = bounded(scriptKey, KEY_BYTES_MAX);
@@ -15,7 +21,6 @@ const value = bounded(scriptValue, VALUE_BYTES_MAX);
 const none = command<TransactionScope, TransactionRun, []>;
 const one = command<TransactionScope, TransactionRun, [number]>;
 const keyCommand = command<TransactionScope, TransactionRun, [number, string]>;
-const messageCommand = command<TransactionScope, TransactionRun, [number, TransactionMessageType]>;
 
 const remove = keyCommand({
   arguments: [client, key],
@@ -25,7 +30,8 @@ const remove = keyCommand({
 });
 
 const commands: Commands<TransactionScope, TransactionRun> = {
-  ...linkCommands(anyServer),
+  ...directionCommands(anyServer),
+  sleep: sleepCommand,
   start: command<TransactionScope, TransactionRun, [number, number]>({
     arguments: [followerCount, clientCount],
     example: '2 1',
@@ -75,28 +81,6 @@ const commands: Commands<TransactionScope, TransactionRun> = {
     example: '1 200',
     act: (run, id, ms) => run.delayVote(id, ms),
   }),
-  crash: one({
-    arguments: [anyServer],
-    example: '1',
-    act: (run, id) => run.crashServer(id),
-  }),
-  restart: one({
-    arguments: [anyServer],
-    example: '1',
-    act: (run, id) => run.restartServer(id),
-  }),
-  crashBefore: messageCommand({
-    arguments: [anyServer, message],
-    example: '0 COMMIT',
-    details: MESSAGE_DETAILS,
-    act: (run, id, type) => run.crashBefore(id, type),
-  }),
-  crashAfter: messageCommand({
-    arguments: [anyServer, message],
-    example: '1 VOTE-YES',
-    details: MESSAGE_DETAILS,
-    act: (run, id, type) => run.crashAfter(id, type),
-  }),
   allClear: none({
     arguments: [],
     act: (run) => run.allClear(),
@@ -121,7 +105,7 @@ export function transactionGrammar(
 ): Grammar<TransactionScope, TransactionRun> {
   return {
     protocol,
-    commands,
+    commands: { ...commands, ...faultCommands(protocol, anyServer) },
     scope: (original) => new TransactionScope(original),
     allow: (scope, name) => scope.allow(name),
     open: (environment) => new TransactionRun(environment, openCluster),

@@ -27,6 +27,8 @@ export class TransactionScope extends StartScope {
 /** The number of followers. */
 export const followerCount = wholeNumber('F', 1, SERVERS_MAX - 1);
 
+export const voteDelay: Argument<unknown, number> = wholeNumber('ms', 0, 600_000);
+
 /** The id of a declared server. Server 0 is the leader and the others are followers. */
 export const anyServer: Argument<TransactionScope, number> = labelled(server, 'n');
 

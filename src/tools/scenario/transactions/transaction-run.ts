@@ -3,15 +3,12 @@ import type { Value } from '../../../../machines/two-phase-commit/transaction.ts
 import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import type { Transaction, TransactionOutcome } from '../../../client/transactions/transaction.ts';
 import type { TransactionClient } from '../../../client/transactions/transaction-client.ts';
-import type {
-  TransactionCluster,
-  TransactionMessageType,
-} from '../../../cluster/transactions/transaction-cluster.ts';
+import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
 import { hasCode } from '../errors.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
-import type { LinkRun } from '../link-commands.ts';
 import type { Placement } from '../open-cluster.ts';
 import { sleepIn, waitAtMost } from '../script-clock.ts';
+import { ScriptFaults } from '../script-faults.ts';
 import { type Unreachable, unreachable } from '../shared-commands.ts';
 
 /** How long a read waits before the script checks whether any follower can serve it. */
@@ -43,7 +40,11 @@ interface Participant {
  * A script's output must not depend on timing. Commits are therefore awaited, and commands that inject a
  * fault, repair one or print a server's state first wait until the cluster is idle.
  */
-export class TransactionRun implements ScenarioRun, LinkRun {
+export class TransactionRun implements ScenarioRun {
+  readonly faults = new ScriptFaults(() => this.#cluster, {
+    beforeChange: () => this.allClear(),
+    beforeCountdown: () => this.allClear(),
+  });
   readonly #environment: Environment;
   readonly #openCluster: OpenTransactionCluster;
   #system: TransactionCluster | undefined;
@@ -108,37 +109,8 @@ export class TransactionRun implements ScenarioRun, LinkRun {
     if (this.#cluster.isUp(id)) await this.#cluster.delayVote(id, ms);
   }
 
-  async crashServer(id: number): Promise<void> {
-    await this.allClear();
-    await this.#cluster.crash(id);
-  }
-
-  async restartServer(id: number): Promise<void> {
-    await this.allClear();
-    await this.#cluster.restart(id);
-  }
-
-  async disconnect(serverA: number, serverB: number): Promise<void> {
-    await this.allClear();
-    await this.#cluster.disconnect(serverA, serverB);
-  }
-
-  async connect(serverA: number, serverB: number): Promise<void> {
-    await this.allClear();
-    await this.#cluster.connect(serverA, serverB);
-  }
-
-  async crashBefore(id: number, message: TransactionMessageType): Promise<void> {
-    await this.allClear();
-    this.#cluster.crashBefore(id, message);
-  }
-
-  async crashAfter(id: number, message: TransactionMessageType): Promise<void> {
-    await this.allClear();
-    this.#cluster.crashAfter(id, message);
-  }
-
   allClear(): Promise<void> {
+    this.faults.assertReachable();
     return this.#cluster.settled();
   }
 
@@ -190,6 +162,7 @@ export class TransactionRun implements ScenarioRun, LinkRun {
   }
 
   async #printOutcome(decide: () => Promise<TransactionOutcome>): Promise<void> {
+    this.faults.assertReachable();
     // Do not wait for nodes that the script may restart only much later.
     if (!this.#cluster.canDecide()) {
       this.#print('UNKNOWN');
@@ -220,7 +193,7 @@ export class TransactionRun implements ScenarioRun, LinkRun {
     for (;;) {
       await waitAtMost(this.#environment, UNANSWERED_MS, read);
       if (!isWaiting) return read;
-      await Promise.race([read, this.#cluster.settled()]);
+      await Promise.race([read, this.allClear()]);
       if (isWaiting && !(await this.#cluster.canRead(key)) && isWaiting) return unreachable;
     }
   }

@@ -26,8 +26,8 @@ export async function loadDefinedProtocol(url: string): Promise<DefinedProtocol>
 }
 
 /** Returns the part of a definition that real nodes need. */
-export function programOf({ name, program, options }: ProtocolDefinition): ProgramOptions {
-  return { name, program, options };
+export function programOf({ name, program, options, messages }: ProtocolDefinition): ProgramOptions {
+  return { name, program, options, messages };
 }
 
 export function defaultSizeOf({ sizes }: ProtocolDefinition): number {

@@ -84,6 +84,7 @@ export class ProgramSystem implements System {
     });
     this.cluster = new ProgramCluster(this.host, {
       protocol: definition.name,
+      messages: definition.messages,
       requestPrefix: 'request',
       // The experiment reports a request that never completes as a violation of liveness.
       timeoutMs: Number.POSITIVE_INFINITY,

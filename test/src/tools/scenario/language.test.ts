@@ -11,7 +11,10 @@ describe('the names of commands', () => {
     ['gte 0 a', 'Did you mean get?'],
     ['kil 0', 'Did you mean crash?'],
     ['disconect 0 1', 'Did you mean disconnect?'],
-    ['voteNo 1', 'voteNo is a command of 2pc, not of paxos. Begin the script with "# protocol: 2pc"'],
+    [
+      'voteNo 1',
+      'voteNo is a command of 2pc and paxos-commit, not of paxos. Begin the script with "# protocol: 2pc"',
+    ],
     ['joinServer 0', 'join is a command of eventual'],
     ['status', 'It works at the prompt of `npx synod start`'],
   ] as const)

@@ -87,7 +87,7 @@ describe('transaction scripts', () => {
     [
       'an unknown message type',
       ['start 1 1', 'crashAfter 0 VOTE'],
-      '3: unknown message "VOTE". Use one of VOTE-REQ, VOTE-YES, VOTE-NO, VOTE-READ, COMMIT, ABORT, ACK, ' +
+      '3: 2pc has no message "VOTE". Use one of VOTE-REQ, VOTE-YES, VOTE-NO, VOTE-READ, COMMIT, ABORT, ACK, ' +
         'DECISION-REQ, UNCERTAIN, END, END-REQ, PREPARE, ROLLBACK',
     ],
     ['a missing value', ['start 1 1', 'put 0 key'], '3: missing argument value; write "put c key value"'],
