@@ -50,7 +50,7 @@ export const MESSAGES: Readonly<Record<ProtocolKind, Messages>> = {
   },
   module: {
     types: undefined,
-    examples: { crashBefore: '0 vote', crashAfter: '0 vote' },
+    examples: { crashBefore: '0 read', crashAfter: '0 read' },
     details: 'MESSAGE is one of the `messages` in the definition of your protocol.',
   },
 };
