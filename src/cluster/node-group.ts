@@ -572,11 +572,13 @@ export abstract class NodeGroup implements AsyncDisposable {
     return this.host;
   }
 
-  /** Waits until each node in another process is connected, or an attempt has failed, which a timeout ensures. */
-  protected untilAllTried(): Promise<void> {
+  /** Waits until each node in another process is connected, or an attempt has failed, or until the time is up. */
+  protected untilAllTried(limitMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { clock } = this.host;
+    const deadlineMs = clock.now() + limitMs;
     const isTried = (name: string): boolean =>
       this.isOwn(name) || this.topology.isUp(name) || this.host.whyDown?.(name) !== undefined;
-    return this.until(async () => this.host.nodes.every(isTried));
+    return this.until(async () => this.host.nodes.every(isTried) || clock.now() >= deadlineMs);
   }
 
   /** Returns whether a node runs in this process. */

@@ -279,7 +279,8 @@ function dump({ context, event }: Arguments): Effect[] {
     bytes += entry[0].length + estimateBytes(entry[1]);
     entries.push(entry);
   }
-  return [send<Dumped>(from, { type: 'dumped', id, entries, hasMore })];
+  // After a crash, the server must still have what it has shown.
+  return [...persistRedo(context), send<Dumped>(from, { type: 'dumped', id, entries, hasMore })];
 }
 
 function isWrite(message: Write): boolean {

@@ -19,6 +19,8 @@ const READING = 'reading the entries';
 /** The message types that carry writes between servers, or acknowledge them. */
 export const EVENTUAL_MESSAGES: readonly string[] = ['entries', 'receipt', 'syncRequest', 'syncPiece'];
 
+/** A server that neither responds nor refuses the connection delays the start for this long. */
+const CONNECTING_MS_MAX = 1000;
 const STABILIZE_MS_MAX = 60_000;
 
 /** Options for {@link EventualCluster.client}. */
@@ -104,6 +106,8 @@ export class EventualCluster extends NodeGroup {
       await Promise.allSettled(this.topology.up.map((name) => this.restarted(name)));
       // A process that runs no server must wait for a remote one.
       if (this.host.own?.length === 0) await this.until(async () => this.topology.up.length > 0);
+      // A client would otherwise find a server down whose connection is only a moment later than the first.
+      if (this.host.own !== undefined) await this.untilAllTried(CONNECTING_MS_MAX);
       if (this.topology.up.length === 0) throw [...failures.values()][0] ?? this.lastFailure;
       for (const [name, failure] of failures) this.events.onNodeEnded?.(Number(name), failure);
     });

@@ -219,6 +219,15 @@ describe('the eventual replica, serving clients', () => {
     expect(driver.restart().server.value('k')).to.equal(1);
   });
 
+  it('flushes received writes before it lists its entries', () => {
+    const driver = new ReplicaDriver();
+    const two = new TestServer(2);
+    two.put('k', 1);
+    driver.receiveFromPeer({ type: 'entries', runs: two.runs() });
+    driver.receive({ type: 'dump', id: 1, after: undefined }, CLIENT);
+    expect(driver.restart().server.value('k')).to.equal(1);
+  });
+
   it("makes a session depend on its own writes, but not on another client's writes between them", () => {
     const driver = new ReplicaDriver();
     driver.write(put('k'));

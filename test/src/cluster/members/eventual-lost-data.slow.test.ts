@@ -26,7 +26,7 @@ async function expectConnected({ members, warnings }: Processes): Promise<void> 
   expect(warnings.join()).not.to.match(/older copy|does not belong|another data folder/);
 }
 
-/** Waits until a connection has reached both servers. `connectCluster` waits for only one. */
+/** Waits until a connection has reached both servers, one of which may still be starting. */
 function untilBothUp(cluster: EventualCluster): Promise<void> {
   return until(() => cluster.isUp(0) && cluster.isUp(1));
 }
@@ -116,6 +116,17 @@ describe('an eventual server in its own process', () => {
     for (const node of nodes) {
       await old.moveTo(node);
       expect(await codeOf(old.get('kept')), `server ${node}`).to.equal('SYNOD_DEPENDENCY');
+    }
+  });
+});
+
+describe('a new connection to an eventual store', () => {
+  it('has reached every running server when it resolves', async () => {
+    await using processes = await Processes.start('eventual', 3);
+    const { members } = processes;
+    for (let attempt = 0; attempt < 20; attempt++) {
+      await using cluster = await connectCluster({ protocol: 'eventual', members });
+      expect(cluster.nodes.filter((node) => !cluster.isUp(node))).to.deep.equal([]);
     }
   });
 });
