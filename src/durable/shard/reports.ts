@@ -80,10 +80,10 @@ export class Reports {
   #handleFor(actor: ManagedActor, report: ActorReport): void {
     switch (report.kind) {
       case 'adapting':
-        actor.isAdapting = true;
+        actor.noteAdapting(true);
         return;
       case 'serviceHeld':
-        actor.hasHeldService = true;
+        actor.execution.noteServiceHeld();
         return;
       case 'started':
         this.#options.limiter.noteStarted(actor, report.attemptId);
@@ -131,7 +131,7 @@ export class Reports {
 
   #apply(actor: ManagedActor, report: ActorReport): void {
     const { directory, runner, supervisor } = this.#options;
-    actor.isAdapting = false;
+    actor.noteAdapting(false);
     switch (report.kind) {
       case 'loaded':
       case 'stepped':
@@ -153,7 +153,7 @@ export class Reports {
         this.#applyFailure(actor, report);
         return;
       case 'interrupted':
-        actor.savesEachStep = true;
+        actor.execution.noteInterrupted();
         runner.change(actor, 'executorEnded');
         return;
       case 'detached':
@@ -174,7 +174,7 @@ export class Reports {
     const operation = actor.mailbox.at(0)!.operation as MachineOperation;
     this.#noteMacrostep(actor, report, 'active', operation);
     watchers.endWatch(actor, operation);
-    actor.processed = runner.complete(actor, null).sequence;
+    actor.mailbox.noteProcessed(runner.complete(actor, null));
   }
 
   #applyFailure(actor: ManagedActor, report: ReportOf<'threw' | 'failed'>): void {
@@ -209,10 +209,10 @@ export class Reports {
   #applyPause(actor: ManagedActor, { kind, claims, mayUnload, hasObstacle }: PauseReport): void {
     const { runner, limiter, durability } = this.#options;
     // A later task has made the report obsolete.
-    if ((kind === 'paused') !== (actor.executorPause !== undefined)) return;
+    if ((kind === 'paused') !== (actor.execution.pause !== undefined)) return;
     limiter.update(actor, claims, ALWAYS_DUE);
     if (kind === 'resumed') return;
-    actor.executorPause = 'confirmed';
+    actor.execution.confirmPause();
     runner.advance(actor);
     if (!mayUnload || !durability.evicts) return;
     if (!actor.isPaused || actor.state !== 'running') return;
@@ -261,9 +261,7 @@ export class Reports {
     if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
     if (operation !== undefined) this.#completeEntry(actor, operation, state);
     if (output !== undefined) {
-      actor.result = new Uint8Array(output);
-      actor.endedByCancel = state.isCancelled === true;
-      runner.change(actor, 'finished');
+      runner.finish(actor, new Uint8Array(output), state.isCancelled === true);
     } else if (state.isQueuedJob) {
       this.#options.limiter.noteQueuedJob(actor);
       runner.change(actor, 'queued');
@@ -274,7 +272,7 @@ export class Reports {
 
   /** Records what the actor is running or waiting for: its permits, attempts, timers and events. */
   #notePendingWork(actor: ManagedActor, state: State): void {
-    const { snapshot, dueMs: nextMs, claims, hasLosses = false } = state;
+    const { snapshot, dueMs: nextMs, claims } = state;
     const { directory, limiter, remote, activations } = this.#options;
     const record = actor.record!;
     const dueMs = limiter.update(actor, claims, nextMs);
@@ -282,8 +280,7 @@ export class Reports {
     if (state.ended !== undefined) activations.starts.noteEnded(actor, state.ended);
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
-    actor.hasLosses = hasLosses;
-    actor.hasPromises = state.hasPromises === true;
+    actor.noteReported(state);
     record.capacity = state.capacity;
   }
 
@@ -308,12 +305,12 @@ export class Reports {
     watchers.watchForRequester(actor, operation, type === CANCEL);
     watchers.endWatch(actor, operation);
     const reply: Reply = isFull ? { kind: 'full' } : isAsk ? snapshotReplyOf(actor) : null;
-    actor.processed = runner.complete(actor, reply).sequence;
+    actor.mailbox.noteProcessed(runner.complete(actor, reply));
   }
 }
 
 function isActive(actor: ManagedActor | undefined): boolean {
-  return actor?.state === 'loading' || actor?.state === 'running';
+  return actor?.active !== undefined;
 }
 
 function isChangingLoad({ summary }: ManagedActor, { snapshot, type, value, output }: State): boolean {

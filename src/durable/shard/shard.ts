@@ -266,7 +266,8 @@ export class Shard {
     reload: (key) => {
       const { directory, runner } = this.#parts;
       const actor = directory.inMemory(key);
-      if (actor?.state !== 'running' || actor.isPaused || actor.mailbox.length + actor.heldInputs > 0) return;
+      if (actor?.state !== 'running' || actor.isPaused || actor.mailbox.length + actor.mailbox.heldInputs > 0)
+        return;
       runner.change(actor, 'evict');
       runner.advance(actor);
     },

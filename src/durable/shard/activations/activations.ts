@@ -16,6 +16,7 @@ import type { Pace } from '../pace.ts';
 import type { Probation } from '../probation/probation.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
+import type { Source } from '../state/actor/usage.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { LoadHazards } from './load-hazards.ts';
@@ -28,9 +29,6 @@ import type { StartRecords } from './start-records.ts';
 const THROTTLE_CHECK_MS = 100;
 /** The `idleUntil` of a task that travels only with others. */
 const NEVER = Number.POSITIVE_INFINITY;
-
-/** Where an operation comes from. An `operator` resumes or retries an actor, which releases stored work. */
-export type Source = 'caller' | 'actor' | 'inbox' | 'operator';
 
 interface ActivationsOptions {
   readonly executors: Executors;
@@ -82,19 +80,17 @@ export class Activations {
 
   activate(actor: ManagedActor): void {
     const { executors, streams, probation, recordingFor } = this.#options;
-    const { key, name, activation: previous, processed, dueMs } = actor;
+    const { key, name, dueMs } = actor;
+    const { activation: previous, savesEachStep } = actor.execution;
+    const { processed } = actor.mailbox;
+    const { loadMs } = actor.active!;
     const { incarnation, snapshot, lastChild } = actor.record!;
     const activation = executors.nextActivation();
     if (previous !== undefined) this.#byActivation.delete(previous);
     this.#byActivation.set(activation, actor);
-    actor.activation = activation;
-    actor.loadMs = this.#options.clock.timeMs();
-    actor.dispatched = 0;
-    actor.executorPause = undefined;
-    actor.isAdapting = false;
-    actor.hasHeldService = false;
-    actor.isLoadedForCancel = actor.isCancelQueued;
-    const isBackground = actor.isBackgroundAt(this.#options.clock.now());
+    actor.execution.open(activation);
+    actor.mailbox.rewind();
+    const isBackground = actor.usage.isBackgroundAt(this.#options.clock.now());
     const unstarted = this.#options.limiter.unstartedAttemptsOf(key);
     const isLent = this.#options.remote?.lendIfGranted(actor);
     // A suspect may be held back for a long time, during which others must still be woken. So may a lent job on a blocked thread.
@@ -112,7 +108,7 @@ export class Activations {
       settled: settledIn(actor),
       unstarted,
       // An overdue actor has been waiting since it became due.
-      sinceMs: dueMs && dueMs <= actor.loadMs ? dueMs : this.#options.arrivals.nextMs(),
+      sinceMs: dueMs && dueMs <= loadMs ? dueMs : this.#options.arrivals.nextMs(),
       ...retryPartsOf(actor),
       previous,
       isObserved,
@@ -122,11 +118,10 @@ export class Activations {
       ...(starts && { starts }),
       ...(remote && { remote }),
       ...(refusal && { refusal }),
-      ...(actor.savesEachStep && { savesEachStep: true }),
+      ...(savesEachStep && { savesEachStep: true }),
       ...(probation?.isActive && { reportsPromises: true }),
       ...(recordingFor && { recording: recordingFor(actor) }),
     };
-    actor.savesEachStep = false;
     const send = (): void => this.#sendLoad(actor, activation, processed, load);
     if (probation === undefined) send();
     else probation.admitLoad(actor, send);
@@ -153,29 +148,27 @@ export class Activations {
   }
 
   deactivate(actor: ManagedActor): void {
-    const { key, activation } = actor;
+    const { key } = actor;
+    const { activation } = actor.execution;
     if (activation === undefined) return;
     // The executor has stopped these actors by itself, and only has to forget them.
     const hasStopped = actor.state === 'done' || this.#options.limiter.isQueuedJob(actor);
     const idleUntil = hasStopped ? NEVER : undefined;
     this.#options.executors.assign(key, { kind: 'unload', activation, sequence: NO_ENTRY, idleUntil });
     this.#byActivation.delete(activation);
-    actor.activation = undefined;
+    actor.execution.close();
   }
 
   /** Updates the rank of an actor. A caller also advances the tasks that its executor already has. */
   noteAddressed(actor: ManagedActor, source: Source): void {
     const { executors, limiter, clock } = this.#options;
-    const { key, activation, state, dispatched } = actor;
+    const { key, state, mailbox, usage } = actor;
+    const { activation } = actor.execution;
     const nowMs = clock.now();
-    actor.wasAddressed = true;
-    if (source === 'actor') actor.signalledMs = nowMs;
-    if (source === 'operator') actor.calledMs = actor.signalledMs = Number.NEGATIVE_INFINITY;
-    if (source !== 'caller') return;
-    const wasBackground = actor.isBackgroundAt(nowMs);
-    actor.calledMs = nowMs;
-    if (!wasBackground || activation === undefined) return;
-    if (state === 'loading' || dispatched > 0 || limiter.isHeldBy(actor))
+    const isPromoted = source === 'caller' && usage.isBackgroundAt(nowMs);
+    usage.noteAddressed(source, nowMs);
+    if (!isPromoted || activation === undefined) return;
+    if (state === 'loading' || mailbox.dispatched > 0 || limiter.isHeldBy(actor))
       executors.assign(key, { kind: 'promote', activation, sequence: NO_ENTRY });
   }
 
@@ -185,7 +178,7 @@ export class Activations {
   }
 
   /** Lets a loaded actor start attempts without limits, although its executor is held. */
-  exempt({ key, activation }: ManagedActor): void {
+  exempt({ key, execution: { activation } }: ManagedActor): void {
     if (activation !== undefined)
       this.#options.executors.assign(key, { kind: 'exempt', activation, sequence: NO_ENTRY });
   }
@@ -196,25 +189,29 @@ export class Activations {
 
   /** Asks the executor to start no further attempt. It responds with a `paused` report. */
   pause(actor: ManagedActor, { sequence }: Entry): void {
-    if (actor.executorPause !== undefined) return;
-    actor.executorPause = 'requested';
-    this.#options.executors.assign(actor.key, { kind: 'pause', activation: actor.activation!, sequence });
+    if (actor.execution.pause !== undefined) return;
+    actor.execution.requestPause();
+    this.#options.executors.assign(actor.key, {
+      kind: 'pause',
+      activation: actor.execution.activation!,
+      sequence,
+    });
   }
 
   resume(actor: ManagedActor): void {
-    actor.executorPause = undefined;
+    actor.execution.resume();
     this.#options.executors.assign(actor.key, {
       kind: 'resume',
       isCancelQueued: actor.isCancelQueued,
-      activation: actor.activation!,
+      activation: actor.execution.activation!,
       sequence: NO_ENTRY,
     });
   }
 
-  stop({ key, activation, mailbox }: ManagedActor): void {
+  stop({ key, execution, mailbox }: ManagedActor): void {
     this.#options.executors.assign(key, {
       kind: 'stop',
-      activation: activation!,
+      activation: execution.activation!,
       sequence: mailbox.at(0)!.sequence,
     });
   }
@@ -226,9 +223,9 @@ export class Activations {
   dispatch(actor: ManagedActor): void {
     const { executors, probation } = this.#options;
     const { mailbox, key } = actor;
-    if (actor.parked !== undefined || actor.isPaused || probation?.holds(actor)) return;
-    for (; actor.dispatched < mailbox.length; actor.dispatched++) {
-      const entry = mailbox.at(actor.dispatched)!;
+    if (mailbox.parked !== undefined || actor.isPaused || probation?.holds(actor)) return;
+    for (; mailbox.dispatched < mailbox.length; mailbox.noteDispatched()) {
+      const entry = mailbox.at(mailbox.dispatched)!;
       const { operation, poison } = entry;
       if (isBarrier(operation) || poison !== undefined) return;
       if (isRepeatedRequest(operation)) return;
@@ -244,7 +241,7 @@ export class Activations {
   /** Returns the task that delivers a mailbox entry to the actor's machine. */
   #deliveryOf(actor: ManagedActor, entry: Entry, operation: MachineOperation): UnsentTask {
     const { sequence, producer, incarnation, afterTimersMs, childFloor } = entry;
-    const activation = actor.activation!;
+    const activation = actor.execution.activation!;
     const origin =
       producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
     const sent = origin === 'live' ? withoutData(operation) : withRequester(operation, entry.caller);

@@ -12,7 +12,7 @@ export function recordingsOf(
   nonce: string,
 ): RecordingFor | undefined {
   if (emitted === false) return undefined;
-  return ({ activation }) => ({
+  return ({ execution: { activation } }) => ({
     eventsMax: emitted.eventsMax,
     batchMs: resultsWaitMs ?? BATCH_MS,
     run: `${nonce}.${activation!.toString(36)}`,

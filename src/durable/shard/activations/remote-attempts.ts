@@ -36,7 +36,6 @@ import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { HeldPermit, Limiter, RemotePermit } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
-import { countCrash } from '../state/crash-counts.ts';
 import type { Directory } from '../state/directory.ts';
 import type { EventLogs } from '../state/event-logs.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -179,11 +178,11 @@ export class RemoteAttempts {
   /** Offers the attempt of a job that is about to be loaded, if its permit names a borrower. Returns whether it has. */
   lendIfGranted(actor: ManagedActor): boolean {
     const { limiter, starts, executors, offers, handover } = this.#options;
-    const { key, name, mailbox, parked } = actor;
+    const { key, name, mailbox } = actor;
     const { incarnation } = actor.record!;
     // Mail may cancel the attempt, and an earlier start may exceed its bound.
     const needsLoad =
-      mailbox.length > 0 || parked !== undefined || starts.recordsOf(name, incarnation) !== undefined;
+      mailbox.length > 0 || mailbox.parked !== undefined || starts.recordsOf(name, incarnation) !== undefined;
     const permit = limiter.lend(actor, needsLoad);
     if (permit === undefined) return false;
     const holder = this.#holderNamed(loanHolderOf(executors.run, ++this.#lastLoan));
@@ -314,7 +313,7 @@ export class RemoteAttempts {
   /** Stores a loan as started, unless its job has been halted since the offer. The verdict follows that commit. */
   #noteAccepted(loan: RemoteAttempt, actor: ManagedActor): void {
     const isCancelled = loan.state === 'interrupted' || actor.isCancelQueued;
-    if (isCancelled || actor.isBlocked || actor.executorPause !== undefined) {
+    if (isCancelled || actor.isBlocked || actor.execution.pause !== undefined) {
       this.#lose(loan, actor, { declined: 'withdrawn' });
       return;
     }
@@ -370,7 +369,8 @@ export class RemoteAttempts {
         if (!attempt.holder.attempts.has(attempt.number)) continue;
         const actor = directory.find(attempt.key);
         // In older data, the record may have outlived its actor, which another one has replaced.
-        if (actor?.record?.incarnation === attempt.incarnation && actor.stops === 0) change(attempt, actor);
+        if (actor?.record?.incarnation === attempt.incarnation && actor.mailbox.stops === 0)
+          change(attempt, actor);
         else this.#drop(attempt);
         if (actor !== undefined) advance(actor);
       }
@@ -432,7 +432,8 @@ export class RemoteAttempts {
   }
 
   #failureAfterCrash(actor: ManagedActor, { crash }: LossCause): Uint8Array | undefined {
-    if (crash === undefined || !countCrash(actor, crash, this.#options.clock.timeMs())) return undefined;
+    if (crash === undefined || !actor.execution.countCrash(crash, this.#options.clock.timeMs()))
+      return undefined;
     return new DataCodec().pack(new PoisonousEventError(actor.key.join('/'), undefined, crash));
   }
 

@@ -122,7 +122,7 @@ export class StartRecords {
       .flatMap((entries) => [...entries.values()])
       .filter(
         ({ key, activation }) =>
-          activation !== undefined && activation === directory.inMemory(key)?.activation,
+          activation !== undefined && activation === directory.inMemory(key)?.execution.activation,
       )
       .filter(({ key }) => executors.partitionOf(key).link === link);
     for (const entry of running) this.#storeAs(entry, state);

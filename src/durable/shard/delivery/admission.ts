@@ -146,7 +146,8 @@ export class Admission {
     let count = 0;
     let longest = 0;
     const hasStarts = decoded().some(({ kind }) => kind === 'start');
-    for (const { key, name, mailbox, dispatched } of runner.busy) {
+    for (const { key, name, mailbox } of runner.busy) {
+      const { dispatched } = mailbox;
       const head = mailbox.at(0);
       const caller = head?.caller;
       // The entry of a call with an idempotency key does not name its session.

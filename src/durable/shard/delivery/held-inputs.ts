@@ -24,7 +24,7 @@ export class HeldInputs {
 
   /** Calls `accept` as soon as the input may enter the mailbox. */
   add(actor: ManagedActor, isTimer: boolean, accept: () => void): void {
-    if (this.#inbox === undefined || !(isTimer || actor.heldInputs > 0)) {
+    if (this.#inbox === undefined || !(isTimer || actor.mailbox.heldInputs > 0)) {
       accept();
       return;
     }
@@ -32,7 +32,7 @@ export class HeldInputs {
     const isInboxRead = (): boolean => !isTimer || isRead(actor.key);
     // This requests the read.
     isInboxRead();
-    actor.heldInputs += 1;
+    actor.mailbox.noteInputHeld();
     this.count += 1;
     if (!this.#byActor.has(actor)) this.#byActor.set(actor, new Queue());
     this.#byActor.get(actor)!.push({ isInboxRead, accept });
@@ -46,7 +46,7 @@ export class HeldInputs {
       while (inputs.length > 0 && inputs.at(0)!.isInboxRead()) {
         const { accept } = inputs.shift()!;
         if (inputs.length === 0) this.#byActor.delete(actor);
-        actor.heldInputs -= 1;
+        actor.mailbox.noteInputReleased();
         this.count -= 1;
         accept();
       }

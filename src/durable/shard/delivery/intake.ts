@@ -3,7 +3,7 @@ import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { isEvent, isReadOnly, type Kind, type Operation } from '../../messages/operations.ts';
-import type { Activations, Source } from '../activations/activations.ts';
+import type { Activations } from '../activations/activations.ts';
 import type { ShardBackend, StoredOperation } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
@@ -14,6 +14,7 @@ import type { Mailboxes } from '../mailboxes/mailboxes.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Stream, Streams } from '../responses/streams.ts';
+import type { Source } from '../state/actor/usage.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
@@ -180,7 +181,7 @@ export class Intake {
     const actor = activations.actorOf(activation) ?? directory.find(keyOf(operation));
     if (actor === undefined) return;
     held.add(actor, operation.kind === 'timer', () => {
-      if (actor.record?.incarnation === incarnation && actor.stops === 0) {
+      if (actor.record?.incarnation === incarnation && actor.mailbox.stops === 0) {
         mailboxes.offer(actor, operation).producer = activation;
         const child =
           operation.kind === 'outcome' && operation.parties.sender === undefined
@@ -211,7 +212,7 @@ export class Intake {
     const key = keyOf(operation);
     if (isReadOnly(operation) || !handlers[operation.kind].needs.actor || !fitsKey(key)) return false;
     const actor = directory.inMemory(key);
-    if (actor !== undefined && actor.heldInputs > 0) return true;
+    if (actor !== undefined && actor.mailbox.heldInputs > 0) return true;
     const untilMs = actor === undefined ? clock.timeMs() : this.#overdueUntilMs(actor);
     if (untilMs === undefined || untilMs <= inbox!.acceptedUntilMs(key)) return false;
     // The record of a paused actor has no due time.
@@ -299,11 +300,13 @@ export class Intake {
    * macrostep starts is never due before that time, so the order is the same if the macrosteps are repeated
    * after a crash.
    */
-  #overdueUntilMs({ state, record, loadMs }: ManagedActor): number | undefined {
+  #overdueUntilMs({ state, record, active }: ManagedActor): number | undefined {
     const { durability, clock } = this.#options;
     if (!durability.evicts || record?.snapshot === undefined) return undefined;
     if (state === 'evicted' || state === 'unreadable' || record.isPaused) return clock.timeMs();
-    const mayBeOverdue = state === 'loading' || (state === 'running' && (record.dueMs ?? loadMs) < loadMs);
+    if (active === undefined) return undefined;
+    const { loadMs } = active;
+    const mayBeOverdue = state === 'loading' || (record.dueMs ?? loadMs) < loadMs;
     // The clock may have been set back since the load.
     return mayBeOverdue ? Math.min(loadMs, clock.timeMs()) : undefined;
   }

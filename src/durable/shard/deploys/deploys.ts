@@ -187,7 +187,7 @@ export class Deploys {
     const settle = (actor: ManagedActor): void => {
       // An actor is also in this state if its executor crashed while loading it.
       if (actor.state === 'evicted') runner.advance(actor);
-      if (actor.state === 'loading' || actor.isUnparking) return;
+      if (actor.state === 'loading' || actor.mailbox.isUnparking) return;
       loading.delete(actor);
       if (actor.state === 'failed' || actor.state === 'paused') halted.push(idOf(actor.key));
       else loaded?.(actor.key, actor.state === 'unreadable');

@@ -86,13 +86,13 @@ export class Monitor {
 
   /** Reports to observers an end that an executor may not see: a stop, or a crash of its thread. */
   #reportEnd(actor: ManagedActor, type: string, end: Partial<InspectedSnapshot>): void {
-    const { key, record, result } = actor;
+    const { key, record, wasUnreadable } = actor;
     if (!this.#sender?.isOn || record === undefined) return;
     this.#sender.send(1, () => {
       const copier = new DataCopier();
       const actorRef = inspectedActorOf(key, record.incarnation);
-      // An unreadable actor has a result. Decoding its snapshot may have ended a thread before.
-      const saved = result === undefined ? this.#unpack(record.snapshot) : undefined;
+      // Decoding the snapshot of an unreadable actor may have ended a thread before.
+      const saved = wasUnreadable ? undefined : this.#unpack(record.snapshot);
       const snapshot = copier.snapshot({ ...(saved as InspectedSnapshot | undefined), ...end });
       const rootId = actorRef.sessionId;
       return {

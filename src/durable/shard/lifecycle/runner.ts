@@ -24,10 +24,11 @@ import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import { snapshotReplyOf } from '../responses/stored-replies.ts';
 import type { Streams } from '../responses/streams.ts';
-import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from '../state/actor-lifecycle.ts';
+import type { Phase } from '../state/actor/phase.ts';
+import type { LifecycleAction } from '../state/actor-lifecycle.ts';
 import type { Directory } from '../state/directory.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
-import type { ManagedActor } from '../state/managed-actor.ts';
+import type { BareEvent, ManagedActor, Transition } from '../state/managed-actor.ts';
 import type { Erasures } from './erasures.ts';
 import type { Monitor } from './monitor.ts';
 import type { PlainJobs } from './plain-jobs.ts';
@@ -77,11 +78,16 @@ export class Runner {
     this.#options = { ...options, runner: this };
   }
 
-  change(actor: ManagedActor, event: LifecycleEvent): void {
-    const { state, actions } = stepLifecycle(actor.state, event);
-    actor.state = state;
-    this.#options.activations.noteState(actor);
-    for (const action of actions) this.#execute(action, actor);
+  change(actor: ManagedActor, event: BareEvent): void {
+    this.#follow(actor, actor.change(event, this.#options.clock));
+  }
+
+  finish(actor: ManagedActor, output: Uint8Array, isCancelled: boolean): void {
+    this.#follow(actor, actor.finish(output, isCancelled));
+  }
+
+  strand(actor: ManagedActor, error: Uint8Array): void {
+    this.#follow(actor, actor.strand(error));
   }
 
   /**
@@ -105,7 +111,10 @@ export class Runner {
    */
   advance(actor: ManagedActor): void {
     this.classify(actor);
-    if (actor.parked === undefined || this.#options.mailboxes.unpark(actor, () => this.advance(actor)))
+    if (
+      actor.mailbox.parked === undefined ||
+      this.#options.mailboxes.unpark(actor, () => this.advance(actor))
+    )
       this.#process(actor);
     const { state, isPaused, record } = actor;
     if (actor.isBlocked && actor.isCancelQueued && !record!.hasParkedCancel) {
@@ -121,7 +130,7 @@ export class Runner {
 
   /** Removes an entry from the mailbox and replies to its caller. Only a control entry need not be the first. */
   complete(actor: ManagedActor, reply: Reply, entry: Entry = actor.mailbox.at(0)!): Entry {
-    if (entry === actor.mailbox.at(0)) actor.shift();
+    if (entry === actor.mailbox.at(0)) actor.mailbox.shift();
     else actor.rearrange((entries) => entries.filter((other) => other !== entry));
     if (actor.mailbox.length === 0) this.busy.delete(actor);
     this.#options.mailboxes.finish(entry, reply);
@@ -175,7 +184,7 @@ export class Runner {
     if (head?.operation.kind === 'start') this.#options.mailboxes.acknowledge(head);
     for (const entry of actor.extract(isStop, (entry) => isAwaited(entry) && !isControl(entry)))
       if (roleOf(entry.operation) === 'observer') this.#observe(actor, entry);
-      else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.result });
+      else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.error });
   }
 
   /** Responds to the callers that need not wait until a paused actor continues. */
@@ -188,9 +197,9 @@ export class Runner {
 
   /** Returns the reply to a read, or undefined if the actor must be loaded first. */
   read(actor: ManagedActor): Reply | undefined {
-    const { state, result } = actor;
+    const { state } = actor;
     if (state === 'absent') return { kind: 'noActor' };
-    if (state === 'unreadable') return { kind: 'failed', error: result };
+    if (state === 'unreadable') return { kind: 'failed', error: actor.error };
     if (state === 'paused' && actor.hasSnapshot) return snapshotReplyOf(actor);
     if (state === 'evicted' && this.#options.limiter.isQueuedJob(actor)) return snapshotReplyOf(actor);
     const isKnown = state === 'running' || state === 'done' || state === 'failed';
@@ -202,7 +211,8 @@ export class Runner {
     do this.#leaveEviction(actor);
     while (actor.mailbox.length > 0 && this.#handle(actor, nextEntryOf(actor)));
     if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
-    else if (actor.state === 'absent' && actor.stops === 0 && !durability.evicts) directory.forget(actor);
+    else if (actor.state === 'absent' && actor.mailbox.stops === 0 && !durability.evicts)
+      directory.forget(actor);
     else mailboxes.park(actor, () => directory.noteChanged(actor));
   }
 
@@ -253,15 +263,15 @@ export class Runner {
 
   /** Clears the way for a queued `stop`, which does not wait for an actor that may never process its mailbox. */
   #handleBlocked(actor: ManagedActor, { operation }: Entry): boolean {
-    if (actor.stops === 0) return false;
+    if (actor.mailbox.stops === 0) return false;
     if (isForMachine(operation)) this.discard(actor, 'stopped');
-    else this.#observe(actor, actor.shift());
+    else this.#observe(actor, actor.mailbox.shift());
     return true;
   }
 
   #handleObserver(actor: ManagedActor, head: Entry): boolean {
     if (actor.state === 'running' && this.#options.activations.mustWait(actor, head)) return false;
-    this.#observe(actor, actor.shift());
+    this.#observe(actor, actor.mailbox.shift());
     return true;
   }
 
@@ -274,7 +284,7 @@ export class Runner {
       this.#options.watchers.watch(actor, requester);
       this.complete(actor, null);
     } else {
-      actor.replaceHead({ ...request, isRepeated: undefined });
+      actor.mailbox.replaceHead({ ...request, isRepeated: undefined });
     }
   }
 
@@ -292,7 +302,13 @@ export class Runner {
     else mailboxes.finish(entry, this.read(actor) ?? snapshotReplyOf(actor));
   }
 
-  #execute(action: LifecycleAction, actor: ManagedActor): void {
+  /** Executes the actions of a transition that an actor has made. */
+  #follow(actor: ManagedActor, { from, actions }: Transition): void {
+    this.#options.activations.noteState(actor);
+    for (const action of actions) this.#execute(action, actor, from);
+  }
+
+  #execute(action: LifecycleAction, actor: ManagedActor, from: Readonly<Phase>): void {
     const { directory, mailboxes, activations, watchers, streams, monitor, clock, durability } =
       this.#options;
     switch (action) {
@@ -309,7 +325,6 @@ export class Runner {
         mailboxes.confirm();
         return;
       case 'settlePause':
-        actor.result = undefined;
         // A failure since the pause has set a due time, and the index of older data may lack the pause.
         if (actor.record!.dueMs !== undefined || actor.summary?.status !== 'paused')
           directory.setPaused(actor, true);
@@ -322,14 +337,16 @@ export class Runner {
       case 'acknowledgeSends':
         mailboxes.acknowledgeSends(actor);
         return;
-      case 'scheduleRestart':
-        actor.cancelRestart = clock.alarm(actor.record!.restartMs, () => {
+      case 'scheduleRestart': {
+        const cancel = clock.alarm(actor.record!.restartMs, () => {
           this.change(actor, 'load');
           this.advance(actor);
         });
+        actor.noteRestartScheduled(cancel);
         return;
+      }
       case 'cancelRestart':
-        actor.cancelRestart?.();
+        if (from.state === 'backingOff') from.cancelRestart?.();
         return;
       case 'stopInstance':
         activations.stop(actor);
@@ -352,7 +369,7 @@ export class Runner {
 /** Returns the first entry of a mailbox, or a control entry that overtakes it. Nothing overtakes a `stop`. */
 function nextEntryOf(actor: ManagedActor): Entry {
   const next =
-    actor.controls > 0 && actor.isBlocked ? actor.mailbox.slice(0).find(isStopOrControl) : undefined;
+    actor.mailbox.controls > 0 && actor.isBlocked ? actor.mailbox.slice(0).find(isStopOrControl) : undefined;
   return next !== undefined && isControl(next) ? next : actor.mailbox.at(0)!;
 }
 

@@ -213,7 +213,7 @@ export class Limiter {
    * because it may cancel the attempt. Only the load shows whether an inline limit still applies, and a rate would count an unused permit.
    */
   sendWithLoad(actor: ManagedActor, idleUntil: number): void {
-    if (actor.mailbox.length > 0 || actor.parked !== undefined) return;
+    if (actor.mailbox.length > 0 || actor.mailbox.parked !== undefined) return;
     this.#followRoutes();
     for (const request of this.#claimants.get(actor.name)?.requests ?? []) {
       const { queue } = request.limits;
@@ -571,7 +571,8 @@ export class Limiter {
 
   /** Passes on the permit that the shard keeps for a request, if any. */
   #send(actor: ManagedActor, request: PermitRequest, withLoad?: { queue: string; idleUntil: number }): void {
-    const { key, activation } = actor;
+    const { key } = actor;
+    const { activation } = actor.execution;
     const permit = keptPermitOf(request);
     if (permit === undefined) return;
     if (permit.borrower !== undefined) {

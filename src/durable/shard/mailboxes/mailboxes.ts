@@ -53,7 +53,10 @@ export class Mailboxes {
    */
   offer(actor: ManagedActor, operation: Operation, details?: Partial<StoredEntry>): Entry {
     const isTentative =
-      this.#options.durability.stores && actor.state === 'running' && actor.stops === 0 && !actor.isPaused;
+      this.#options.durability.stores &&
+      actor.state === 'running' &&
+      actor.mailbox.stops === 0 &&
+      !actor.isPaused;
     return isTentative
       ? this.#create(actor, detached(operation), details)
       : this.store(actor, operation, details);
@@ -131,14 +134,11 @@ export class Mailboxes {
     this.#parking.add(actor);
     transaction.afterDurable(() => {
       this.#parking.delete(actor);
-      if (!isParkable(actor) || actor.isUnparking) return;
-      const { bytes, record } = actor;
-      while (actor.mailbox.length > 0 && actor.mailbox.at(0)!.sequence <= last) {
-        actor.parked ??= [];
-        actor.parked.push(actor.shift().sequence);
-      }
+      if (!isParkable(actor) || actor.mailbox.isUnparking) return;
+      const { record } = actor;
+      const parkedBytes = actor.mailbox.park(last);
       if (record?.capacity !== undefined) {
-        record.capacity = { ...record.capacity, bytes: record.capacity.bytes - (bytes - actor.bytes) };
+        record.capacity = { ...record.capacity, bytes: record.capacity.bytes - parkedBytes };
         noteChanged();
       }
       this.park(actor, noteChanged);
@@ -151,24 +151,24 @@ export class Mailboxes {
    */
   unpark(actor: ManagedActor, resume: () => void): boolean {
     const { entries, reads } = this.#options;
-    if (actor.isUnparking) return false;
-    const { state, stops, controls, parked } = actor;
+    const { state, mailbox } = actor;
+    const { parked } = mailbox;
+    if (mailbox.isUnparking) return false;
     // An actor without a snapshot needs its `start` entry to finish loading.
     const isUndecided = (state === 'evicted' || state === 'loading') && actor.hasSnapshot;
     if (parked === undefined) return true;
-    const staysParked = (isUndecided || isParkable(actor)) && stops + controls === 0;
+    const staysParked = (isUndecided || isParkable(actor)) && !mailbox.hasStopOrControl;
     if (staysParked) return true;
     const probe = (): void => entries.probe(parked);
     if (!reads.isReady(probe)) {
-      actor.isUnparking = true;
+      mailbox.beginUnparking();
       reads.when(actor, probe, () => {
-        actor.isUnparking = false;
+        mailbox.endUnparking();
         resume();
       });
       return false;
     }
-    actor.rearrange((later) => [...entries.read(parked), ...later]);
-    actor.parked = undefined;
+    actor.unpark(entries.read(parked));
     return true;
   }
 

@@ -112,7 +112,7 @@ export function beginRetry(
   // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
   const trace = entry.operation.trace ?? failed?.trace;
   const repeated: Operation = isRepeated ? withoutCaller(failed) : { kind: 'read', ...namesOf(actor.key) };
-  actor.replaceHead(withTrace(repeated, trace));
+  actor.mailbox.replaceHead(withTrace(repeated, trace));
   // The failed macrostep has moved its floor into the record, so that the repetition produces the same keys.
   entry.childFloor = undefined;
   mailboxes.update(entry);
@@ -120,15 +120,15 @@ export function beginRetry(
   // The failure has added this link, but older data lacks it.
   if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
   for (const response of heldResponses) if (response !== later) releaseResponse(services, actor, response);
-  actor.processed = entry.sequence;
+  actor.mailbox.noteProcessed(entry);
   clearFailure(directory, actor);
   return undefined;
 }
 
 /** Returns the reply to the retry of an actor that has not failed. */
-function rejectionOfRetry({ state, result }: ManagedActor): Reply {
+function rejectionOfRetry({ state, error }: ManagedActor): Reply {
   if (state === 'absent') return { kind: 'noActor' };
-  if (state === 'unreadable') return { kind: 'failed', error: result };
+  if (state === 'unreadable') return { kind: 'failed', error };
   return { kind: 'notFailed' };
 }
 
@@ -150,7 +150,7 @@ function releaseResponse(
 
 function clearFailure(directory: Directory, actor: ManagedActor): void {
   const record = actor.record!;
-  actor.crashes = undefined;
+  actor.execution.forgetCrashes();
   record.error = undefined;
   record.failedOperation = undefined;
   record.heldResponses = undefined;

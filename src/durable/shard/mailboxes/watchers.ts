@@ -232,10 +232,11 @@ export class Watchers {
    * Notifies a watcher that an actor has finished or failed, and returns the watcher to keep, if any. A failed actor can
    * be resumed, so its own invocations keep waiting, and those of other actors still receive its output.
    */
-  #notifyOfEnd({ key, record, result, endedByCancel }: ManagedActor, watcher: Watcher): Watcher | undefined {
+  #notifyOfEnd({ key, record, phase }: ManagedActor, watcher: Watcher): Watcher | undefined {
     const { error } = record!;
     const { path, isLink, isNotified } = watcher;
-    if (error === undefined) this.#notify(key, watcher, 'done', result, endedByCancel || undefined);
+    if (phase.state === 'done')
+      this.#notify(key, watcher, 'done', phase.output, phase.isCancelled || undefined);
     else if (!isLink && !isNotified) this.#notify(key, watcher, 'error', error);
     if (error === undefined || !(isLink || isInvocationPath(path))) return undefined;
     return isLink ? watcher : asNotified(watcher);

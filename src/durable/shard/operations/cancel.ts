@@ -68,8 +68,8 @@ function deliver(
 }
 
 /** Returns undefined if a `stop` is queued, because the cancellation is then for the next actor with this id. */
-function stateOf({ stops, state }: ManagedActor): ManagedActor['state'] | undefined {
-  return stops === 0 ? state : undefined;
+function stateOf({ mailbox, state }: ManagedActor): ManagedActor['state'] | undefined {
+  return mailbox.stops === 0 ? state : undefined;
 }
 
 function wasCancelled(actor: ManagedActor): boolean {

@@ -37,12 +37,13 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
     if (rejection !== undefined) return rejection;
     prepareForCancel(operation, actor!, parts);
     const { kind } = operation;
-    const { record, stops } = actor!;
+    const { record } = actor!;
+    const { stops, bytes } = actor!.mailbox;
     const state = stops === 0 ? actor!.state : undefined;
     // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
     const isUnknown =
       (state === 'evicted' || state === 'loading') &&
-      (record?.snapshot !== undefined || actor!.bytes + bytesOf(operation) > UNCHECKED_BYTES_MAX);
+      (record?.snapshot !== undefined || bytes + bytesOf(operation) > UNCHECKED_BYTES_MAX);
     const waitsForStep = parts.durability.waitsForStep || actor!.exceedsCapacity(parts.mailboxMax, operation);
     const awaitsMacrostep = waitsForStep && !(stops === 0 && actor!.isBlocked);
     const needsReply = kind === 'ask' || isUnknown || awaitsMacrostep;
@@ -60,7 +61,8 @@ export function prepareForCancel(
   actor: ManagedActor,
   { runner }: IntakeParts,
 ): void {
-  if (actor.state === 'unreadable' && actor.stops === 0 && isCancel(operation)) runner.change(actor, 'evict');
+  if (actor.state === 'unreadable' && actor.mailbox.stops === 0 && isCancel(operation))
+    runner.change(actor, 'evict');
 }
 
 /** Rejects an event that its actor cannot accept. Returns undefined if the event may be queued. */
@@ -73,21 +75,21 @@ export function rejectEvent(
   const { kind } = operation;
   const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
   if (actor?.exists !== true) return intake.reject(actor, operation, 'noActor');
-  const { record, mailbox } = actor;
+  const { mailbox } = actor;
   // If a `stop` is queued, the event is for the next actor with this id, so the current state does not
   // apply.
-  const state = actor.stops === 0 ? actor.state : undefined;
+  const state = actor.mailbox.stops === 0 ? actor.state : undefined;
   if (state === 'done') return intake.reject(actor, operation, 'ended');
   const hasError = state === 'failed' || (state === 'unreadable' && !isCancel(operation));
   if (waiting !== undefined && hasError)
-    return intake.reply(waiting, actor, { kind: 'failed', error: record?.error ?? actor.result });
+    return intake.reply(waiting, actor, { kind: 'failed', error: actor.error });
   if (state === 'failed') return intake.reject(actor, operation, 'failed');
 
   const head = mailbox.at(0);
   const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
-  const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
+  const queued = mailbox.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
   const parked =
-    waiting === undefined || state === 'paused' || state === 'unreadable' ? (actor.parked?.length ?? 0) : 0;
+    waiting === undefined || state === 'paused' || state === 'unreadable' ? mailbox.parkedCount : 0;
   if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation, mailboxMax)))
     return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
   return undefined;
@@ -101,6 +103,6 @@ function isFullFunction(
 ): boolean {
   if (!actor.exceedsCapacity(mailboxMax, operation)) return false;
   const { awaited, awaitedBytes } = actor.record!.capacity!;
-  const isNext = actor.events === 0 && actor.parked === undefined;
+  const isNext = actor.mailbox.events === 0 && actor.mailbox.parked === undefined;
   return !(isNext && bytesOf(operation) <= awaitedBytes && awaited.includes(eventTypeOf(operation)));
 }

@@ -12,7 +12,7 @@ export const keyed: Handler<'keyed'> = {
   /** Decides without loading the actor, because a repeated call may rely on the key as soon as it is taken. */
   accept(operation, actor, { caller }, parts) {
     const { intake, keys, durability } = parts;
-    const isDone = actor?.stops === 0 && actor.summary?.status === 'done';
+    const isDone = actor?.mailbox.stops === 0 && actor.summary?.status === 'done';
     const rejection = isDone
       ? intake.reject(actor, eventOf(operation), 'ended')
       : rejectEvent(eventOf(operation), actor, caller, parts);

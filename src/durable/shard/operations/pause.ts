@@ -19,7 +19,7 @@ export const pause: Handler<'pause'> = {
     if (state === 'absent') runner.complete(actor, { kind: 'noActor' });
     else if (state === 'done') runner.complete(actor, { kind: 'ended' });
     else if (state === 'failed') runner.complete(actor, { kind: 'failed', error: record!.error });
-    else if (state === 'running' && actor.executorPause !== 'confirmed') activations.pause(actor, entry);
+    else if (state === 'running' && actor.execution.pause !== 'confirmed') activations.pause(actor, entry);
     else {
       runner.complete(actor, null, entry);
       directory.setPaused(actor, true);
@@ -38,7 +38,7 @@ export const resume: Handler<'resume'> = {
     // Only `retry` makes a failed actor run again, so this call must not succeed.
     if (actor.state === 'failed')
       return intake.reply(caller!, actor, { kind: 'failed', error: actor.record!.error });
-    return actor.isPaused || actor.controls > 0 ? intake.enqueue(actor, operation, caller) : null;
+    return actor.isPaused || actor.mailbox.controls > 0 ? intake.enqueue(actor, operation, caller) : null;
   },
 
   /**

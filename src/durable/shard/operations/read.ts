@@ -6,9 +6,9 @@ export const read: Handler<'read'> = {
 
   accept(operation, actor, { caller }, { intake, runner }) {
     if (actor === undefined) return 'noActor';
-    const skipsMailbox = actor.staysPaused || (actor.state === 'unreadable' && actor.stops === 0);
+    const skipsMailbox = actor.staysPaused || (actor.state === 'unreadable' && actor.mailbox.stops === 0);
     const isBehindOthers = actor.mailbox.length > 0 && !skipsMailbox;
-    const reply = isBehindOthers || actor.isUnparking ? undefined : runner.read(actor);
+    const reply = isBehindOthers || actor.mailbox.isUnparking ? undefined : runner.read(actor);
     return reply === undefined
       ? intake.enqueue(actor, operation, caller)
       : intake.reply(caller!, actor, reply, true);

@@ -11,8 +11,8 @@ export const retry: Handler<'retry'> = {
   accept(operation, actor, { caller }, { intake, clock }) {
     if (actor?.exists !== true) return 'noActor';
     if (actor.staysPaused) return 'notFailed';
-    const state = actor.stops === 0 ? actor.state : undefined;
-    if (state === 'unreadable') return intake.reply(caller!, actor, { kind: 'failed', error: actor.result });
+    const state = actor.mailbox.stops === 0 ? actor.state : undefined;
+    if (state === 'unreadable') return intake.reply(caller!, actor, { kind: 'failed', error: actor.error });
     if (state === 'backingOff' && actor.record!.restartMs - clock.timeMs() > RESTART_WAIT_MS_MAX)
       return 'restarting';
     return intake.enqueue(actor, operation, caller);

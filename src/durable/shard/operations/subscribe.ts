@@ -36,8 +36,7 @@ export const unsubscribe: Handler<'unsubscribe'> = {
   },
 };
 
-function firstChangeOf({ state, record, result }: ManagedActor): Change {
-  const error = state === 'unreadable' ? result : record?.error;
+function firstChangeOf({ record, error }: ManagedActor): Change {
   if (error !== undefined) return { kind: 'failed', error };
   if (record?.snapshot === undefined) return { kind: 'absent' };
   return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot.bytes };
@@ -45,6 +44,6 @@ function firstChangeOf({ state, record, result }: ManagedActor): Change {
 
 /** Returns whether a subscription begins immediately, because the actor is not going to process its mailbox. */
 function skipsMailbox(actor: ManagedActor): boolean {
-  if (actor.state === 'unreadable' && actor.stops === 0) return true;
+  if (actor.state === 'unreadable' && actor.mailbox.stops === 0) return true;
   return actor.staysPaused && actor.hasSnapshot;
 }

@@ -117,12 +117,12 @@ export class Probation {
       load();
       return;
     }
-    const { activation } = actor;
+    const { activation } = actor.execution;
     this.#queue({
       actor,
       sequence: NO_ENTRY,
       start: load,
-      isPending: () => actor.activation === activation && actor.state === 'loading',
+      isPending: () => actor.execution.activation === activation && actor.state === 'loading',
       giveUp: () => poison(actor, undefined),
     });
   }
@@ -153,7 +153,8 @@ export class Probation {
     if (trial !== undefined) return sequence <= trial.sequence && trial.isStarted === true;
     const isAlone = this.#loaded.has(actor) || this.accuses(actor);
     if (!this.#period.coversEntry(entry) && !isAlone) return true;
-    const { activation, mailbox } = actor;
+    const { mailbox } = actor;
+    const { activation } = actor.execution;
     if (entry !== mailbox.at(0)) return false;
     const last = isAlone ? entry : mailbox.at(Math.min(mailbox.length, ENTRIES_MAX) - 1)!;
     this.#queue({
@@ -161,7 +162,7 @@ export class Probation {
       sequence: last.sequence,
       start: () => this.#options.advance(actor),
       isPending: () => {
-        if (actor.activation !== activation || actor.isPaused) return false;
+        if (actor.execution.activation !== activation || actor.isPaused) return false;
         const isActive = actor.state === 'loading' || actor.state === 'running';
         return isActive && isPendingIn(actor, last.sequence);
       },
@@ -276,10 +277,10 @@ export class Probation {
   }
 
   /** An attempt that is waiting for a permit starts without a macrostep. */
-  #hasRunningCode({ state, key, hasPromises, record }: ManagedActor): boolean {
+  #hasRunningCode({ state, key, execution, record }: ManagedActor): boolean {
     return (
       state === 'running' &&
-      (hasPromises || record!.dueMs === ALWAYS_DUE || this.#options.limiter.hasClaims(key))
+      (execution.hasPromises || record!.dueMs === ALWAYS_DUE || this.#options.limiter.hasClaims(key))
     );
   }
 

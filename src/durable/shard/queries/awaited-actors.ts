@@ -39,12 +39,12 @@ export class AwaitedActors {
     const actor = directory.inMemory(key);
     const { capacity, dueMs, isPaused } = directory.recordOf(key)!;
     if (isPaused || actor?.isBlocked) return 'waiting';
-    if (actor?.hasHeldService) return 'held';
+    if (actor?.execution.hasHeldService) return 'held';
     if (actor?.state === 'loading' || directory.mailboxDepthOf(key) > 0) return 'working';
     const { waiting = [], running = [] } = limiter.attemptsOf(key);
     if (running.length > 0) return 'waiting';
     // Only a function has a capacity. The callback of a statechart may never end.
-    const mayEnd = capacity !== undefined || actor?.hasPromises !== false;
+    const mayEnd = capacity !== undefined || actor?.execution.hasPromises !== false;
     if (mayEnd && dueMs === ALWAYS_DUE) return 'working';
     return isHeld && waiting.length > 0 ? 'held' : 'waiting';
   }

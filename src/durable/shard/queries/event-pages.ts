@@ -71,7 +71,7 @@ export class EventPages {
     const { directory } = this.#options;
     const actor = directory.inMemory(key);
     if (actor === undefined) return directory.unloaded.has(uniqueName(key));
-    return actor.stops > 0 || (actor.exists && actor.record === undefined);
+    return actor.mailbox.stops > 0 || (actor.exists && actor.record === undefined);
   }
 
   #find(key: ActorKey): Emitter | undefined {

@@ -40,8 +40,8 @@ export class Meter {
     this.#epoch ??= `${run} ${timeMs()}`;
     const { skips } = this.#options.schedules;
     let mailboxDepthMax = 0;
-    for (const { mailbox, parked } of directory.all)
-      mailboxDepthMax = Math.max(mailboxDepthMax, mailbox.length + (parked?.length ?? 0));
+    for (const { mailbox } of directory.all)
+      mailboxDepthMax = Math.max(mailboxDepthMax, mailbox.length + mailbox.parkedCount);
     for (const { sequences } of entries.unloaded.values())
       mailboxDepthMax = Math.max(mailboxDepthMax, sequences.length);
     return {

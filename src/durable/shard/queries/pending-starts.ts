@@ -90,11 +90,11 @@ export class PendingStarts {
   }
 }
 
-function startMsIn({ mailbox, stops }: ManagedActor): number | undefined {
+function startMsIn({ mailbox }: ManagedActor): number | undefined {
   for (const { operation, acceptedMs = 0 } of mailbox) {
     if (operation.kind === 'start') return acceptedMs;
     // Only a start that reuses an id can follow other entries.
-    if (stops === 0) break;
+    if (mailbox.stops === 0) break;
   }
   return undefined;
 }

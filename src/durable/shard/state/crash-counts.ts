@@ -1,5 +1,4 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
-import type { ManagedActor } from './managed-actor.ts';
 
 /**
  * Code that crashes its thread this many times is not run again. For hangs the limit is one, because each
@@ -12,11 +11,15 @@ const CRASHES_MAX = 3;
  */
 const CRASHES_EXPIRE_MS = 600_000;
 
-/** Counts a crash in the asynchronous code of an actor, here or on a borrower. Returns whether the code must not run again. */
-export function countCrash(actor: ManagedActor, reason: WorkerEnd['reason'], nowMs: number): boolean {
-  const { count = 0, lastMs = nowMs } = actor.crashes ?? {};
-  actor.crashes = { count: nowMs - lastMs > CRASHES_EXPIRE_MS ? 1 : count + 1, lastMs: nowMs };
-  return actor.crashes.count >= crashesMaxOf(reason);
+/** The recent thread crashes that the asynchronous code of one actor has caused. */
+export interface Crashes {
+  readonly count: number;
+  readonly lastMs: number;
+}
+
+export function withCrash(earlier: Crashes | undefined, nowMs: number): Crashes {
+  const { count = 0, lastMs = nowMs } = earlier ?? {};
+  return { count: nowMs - lastMs > CRASHES_EXPIRE_MS ? 1 : count + 1, lastMs: nowMs };
 }
 
 export function crashesMaxOf(reason: WorkerEnd['reason']): number {

@@ -113,10 +113,11 @@ export class Directory {
     const actor = new ManagedActor(key, found, this.#options.repair.summaryOf(key, found?.record));
     this.#actors.set(name, actor);
     this.#options.entries.unloaded.delete(name);
-    actor.parked = this.#parked.get(name);
+    const parked = this.#parked.get(name);
+    if (parked !== undefined) actor.mailbox.addParked(parked);
     this.#parked.delete(name);
     if (unloaded === undefined) return actor;
-    if (staysOnDisk(unloaded, actor.record)) actor.parked = (actor.parked ?? []).concat(unloaded.sequences);
+    if (staysOnDisk(unloaded, actor.record)) actor.mailbox.addParked(unloaded.sequences);
     else for (const entry of this.#options.entries.readUnloaded(unloaded)) actor.push(entry);
     return actor;
   }
@@ -139,7 +140,7 @@ export class Directory {
   mailboxDepthOf(key: ActorKey): number {
     const name = uniqueName(key);
     const actor = this.#actors.get(name);
-    if (actor !== undefined) return actor.mailbox.length + (actor.parked?.length ?? 0);
+    if (actor !== undefined) return actor.mailbox.length + actor.mailbox.parkedCount;
     return (
       (this.#options.entries.unloaded.get(name)?.sequences.length ?? 0) +
       (this.#parked.get(name)?.length ?? 0)
@@ -152,8 +153,9 @@ export class Directory {
     incarnation: string,
     { owner, caller }: Pick<ActorRecord, 'owner' | 'caller'>,
   ): void {
-    actor.record = newRecord(incarnation);
-    if (owner !== undefined) Object.assign(actor.record, { owner, caller });
+    const record = newRecord(incarnation);
+    if (owner !== undefined) Object.assign(record, { owner, caller });
+    actor.begin(record);
     this.setStatus(actor, 'active');
     this.noteChanged(actor);
   }
@@ -203,7 +205,7 @@ export class Directory {
     } else {
       actor.summary = after;
       // An eviction that has already selected the actor does not wait for this change.
-      actor.isUsed = true;
+      actor.usage.markUsed();
     }
   }
 
@@ -224,21 +226,19 @@ export class Directory {
     this.#options.histories.clear(actor);
     this.#options.logs.clear(actor);
     this.#options.index.remove(actor);
-    actor.record = undefined;
-    actor.result = undefined;
-    actor.crashes = undefined;
+    actor.remove();
     this.noteChanged(actor);
   }
 
   /** Marks an actor's record to be written in the next commit. */
   noteChanged(actor: ManagedActor): void {
-    actor.isUsed = true;
+    actor.usage.markUsed();
     this.#options.transaction.require();
     if (this.#options.records !== undefined) this.#changed.add(actor);
   }
 
   /** Removes an actor from memory. Its record must be readable from the journal. */
-  forget({ name, parked }: ManagedActor): void {
+  forget({ name, mailbox: { parked } }: ManagedActor): void {
     this.#actors.delete(name);
     if (parked !== undefined) this.#parked.set(name, parked);
   }

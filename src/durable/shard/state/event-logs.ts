@@ -86,7 +86,7 @@ export class EventLogs {
     this.#discard(actor.key, first, Math.min(last, log.first - 1));
     if (durability.stores) this.#appended.set(actor, log);
     // An eviction that has already begun would drop events that are not durable.
-    actor.isUsed = true;
+    actor.usage.markUsed();
     transaction.hurry();
     this.onChange(actor.name);
   }

@@ -5,7 +5,7 @@ import type { Activations } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors, Partition } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import { countCrash, crashesMaxOf } from '../state/crash-counts.ts';
+import { crashesMaxOf } from '../state/crash-counts.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
@@ -44,7 +44,7 @@ export class ExecutorCrashes {
   interrupt(partitions: ReadonlySet<Partition>, end?: WorkerEnd): ManagedActor[] {
     const { directory, executors, activations, runner, supervisor, transaction } = this.#options;
     const suspect = end && activations.actorOf(end.owner);
-    const step = suspect?.isAdapting ? ADAPTING : end?.step;
+    const step = suspect?.active?.isAdapting ? ADAPTING : end?.step;
     const affected = [...directory.all].filter(
       ({ state, key }) =>
         (state === 'loading' || state === 'running' || state === 'stopping') &&
@@ -78,7 +78,7 @@ export class ExecutorCrashes {
       if (entry.crashes >= crashesMaxOf(reason)) entry.poison = reason;
       return;
     }
-    const isRepeated = countCrash(actor, reason, this.#options.clock.timeMs());
+    const isRepeated = actor.execution.countCrash(reason, this.#options.clock.timeMs());
     if (step !== ADAPTING) {
       if (isRepeated) this.#options.supervisor.poison(actor, undefined, reason);
     } else if (isRepeated || reason !== 'outOfMemory') {

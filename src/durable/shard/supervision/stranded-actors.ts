@@ -6,7 +6,6 @@ import { ManyUnreadableError } from '../../logic/errors.ts';
 import { describeThrown } from '../../logic/thrown.ts';
 import { type ActorKey, idOf, machineOf } from '../../messages/addresses.ts';
 import type { ShardClock } from '../clock.ts';
-import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /** This many actors of each machine get a warning of their own. The others are only counted. */
@@ -51,7 +50,7 @@ export class StrandedActors {
   }
 
   /** Handles an actor that has just turned out to be unreadable. */
-  add({ key, result }: ManagedActor): void {
+  add(key: ActorKey, error: Uint8Array): void {
     const { transaction } = this.#options;
     if (this.#isMarked(key)) return;
     this.mark(key);
@@ -64,7 +63,7 @@ export class StrandedActors {
     this.#tallies.set(machine, tally);
     if (++tally.count > NAMED_MAX) this.#scheduleSummary(machine, tally);
     else
-      transaction.warn(new SynodError('SYNOD_ACTOR_UNREADABLE', describeThrown(this.#codec.unpack(result!))));
+      transaction.warn(new SynodError('SYNOD_ACTOR_UNREADABLE', describeThrown(this.#codec.unpack(error))));
   }
 
   /** Marks an actor without a warning. This suits a failed actor, which processes no events in any case. */

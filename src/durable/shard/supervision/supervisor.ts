@@ -119,16 +119,16 @@ export class Supervisor {
       runner.change(actor, 'fail');
       return;
     }
-    actor.result = error;
-    runner.change(actor, 'unreadable');
+    const { isLoadedForCancel } = actor.active!;
+    runner.strand(actor, error);
     // An actor that only lacks its queue can still be cancelled, but its load must know of the cancellation.
-    if (actor.isCancelQueued && !actor.isLoadedForCancel) {
+    if (actor.isCancelQueued && !isLoadedForCancel) {
       runner.change(actor, 'evict');
       return;
     }
     streams.publish(actor.name, { kind: 'failed', error });
     runner.rejectWaiting(actor);
-    stranded.add(actor);
+    stranded.add(actor.key, error);
   }
 
   /** Removes the first mailbox entry and reports its failure, unless the restart needs that entry. */

@@ -77,7 +77,7 @@ export class Eviction {
   /** Whether no sweep can evict anything until another turn has changed an actor. */
   #isPinned(): boolean {
     for (const actor of this.#options.directory.all)
-      if (actor.isUsed || (!wouldChange(actor) && this.#isIdle(actor))) return false;
+      if (actor.usage.isUsed || (!wouldChange(actor) && this.#isIdle(actor))) return false;
     return true;
   }
 
@@ -86,8 +86,8 @@ export class Eviction {
     this.#isSweepDue = false;
     this.#options.directory.capacity = this.#options.settings.inMemoryMax;
     for (const actor of this.#options.directory.all) {
-      if (!actor.isUsed && !wouldChange(actor) && this.#isIdle(actor)) unused.push(actor);
-      actor.isUsed = false;
+      if (!actor.usage.isUsed && !wouldChange(actor) && this.#isIdle(actor)) unused.push(actor);
+      actor.usage.markUnused();
     }
     return unused;
   }
@@ -100,7 +100,7 @@ export class Eviction {
       for (const actor of directory.all) {
         if (oldest.length >= excess) break;
         if (wouldChange(actor) !== isLastResort || !this.#isIdle(actor)) continue;
-        actor.isUsed = false;
+        actor.usage.markUnused();
         oldest.push(actor);
       }
     // If too few actors are idle, the next attempt waits until there are more of them, or until the next sweep.
@@ -132,10 +132,10 @@ export class Eviction {
       }
       if (actor.state === 'running') {
         if (limiter.claimantCount > 0 && limiter.hasClaims(actor.key)) return waitersLeft-- <= 0;
-        return !actor.wasAddressed && (actor.record!.dueMs ?? soonMs) >= soonMs;
+        return !actor.usage.wasAddressed && (actor.record!.dueMs ?? soonMs) >= soonMs;
       }
       if (actor.state !== 'done' && actor.state !== 'failed' && actor.state !== 'absent') return false;
-      if (actor.isBackgroundAt(nowMs)) return true;
+      if (actor.usage.isBackgroundAt(nowMs)) return true;
       // Its caller is likely to read the result, which would load the actor again.
       this.#scheduleSpareCheck();
       return false;
@@ -143,7 +143,7 @@ export class Eviction {
     const spare = [...directory.all].filter(
       (actor) => isSpare(actor) && !wouldChange(actor) && this.#isIdle(actor),
     );
-    for (const actor of spare) actor.isUsed = false;
+    for (const actor of spare) actor.usage.markUnused();
     return spare;
   }
 
@@ -160,7 +160,7 @@ export class Eviction {
     this.#isEvicting = false;
     records.settle();
     for (const actor of actors) {
-      if (actor.isUsed || !this.#isIdle(actor)) continue;
+      if (actor.usage.isUsed || !this.#isIdle(actor)) continue;
       if (actor.state === 'running') runner.change(actor, 'evict');
       directory.forget(actor);
       if (limiter.park(actor, (key) => wakeUps.noteInterrupted(key))) continue;
@@ -176,12 +176,12 @@ export class Eviction {
 }
 
 /** Such an actor has caused a warning. It stays in memory for as long as `inMemoryMax` allows. */
-function wouldChange({ state, hasLosses }: ManagedActor): boolean {
-  return hasLosses && state === 'running';
+function wouldChange({ phase }: ManagedActor): boolean {
+  return phase.state === 'running' && phase.hasLosses;
 }
 
-function isIdle({ state, mailbox, record, isUnparking, isPaused, heldInputs }: ManagedActor): boolean {
-  if (mailbox.length + heldInputs > 0 || isUnparking) return false;
+function isIdle({ state, mailbox, record, isPaused }: ManagedActor): boolean {
+  if (mailbox.length + mailbox.heldInputs > 0 || mailbox.isUnparking) return false;
   if (state === 'loading' || state === 'backingOff') return false;
   // A paused actor leaves its executor by itself, as soon as that loses nothing.
   if (state === 'running' && isPaused) return false;

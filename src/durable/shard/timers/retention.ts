@@ -144,8 +144,8 @@ class Expiry {
     const { runner, stop, kept } = this.#options;
     // An unloaded mailbox may hold a `retry` or a `stop`.
     if (actor.mailbox.length > 0) runner.advance(actor);
-    const { summary, stops } = actor;
-    if (summary?.status !== this.#status || stops > 0) return;
+    const { summary, mailbox } = actor;
+    if (summary?.status !== this.#status || mailbox.stops > 0) return;
     if (!this.hasPassed(summary.enteredAt, nowMs)) return;
     if (this.#status === 'done' && kept.askCallers(actor)) this.#pass(actor.name, summary.enteredAt);
     else stop(actor.key);

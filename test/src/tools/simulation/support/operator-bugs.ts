@@ -115,7 +115,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
           actor.mailbox.at(0)!.operation.kind === 'post' &&
           actor.summary?.state === '"idle"'
         )
-          actor.replaceHead({ kind: 'read', ...namesOf(actor.key) });
+          actor.mailbox.replaceHead({ kind: 'read', ...namesOf(actor.key) });
         original.change.call(this, actor, event);
       },
     }),

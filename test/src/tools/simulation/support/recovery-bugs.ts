@@ -80,7 +80,7 @@ export const RECOVERY_BUGS: readonly ActorBug[] = [
     'a retry delivers the stale failure of another actor',
     'A retry reflects the present',
     (actor, head) => {
-      actor.replaceHead(head.retry!.unrepeated!);
+      actor.mailbox.replaceHead(head.retry!.unrepeated!);
       head.retry = { ...head.retry!, unrepeated: undefined };
     },
   ),
