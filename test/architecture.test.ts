@@ -56,8 +56,8 @@ const LAYERS = [
   ),
   ...within(
     'src/durable/',
-    'executor/handover/ executor/background-turns.ts executor/task-queues.ts ' +
-      'executor/executor.ts executor/worker.ts backup/ programs/ logic/index.ts',
+    'executor/handover/ executor/background-turns.ts executor/task-queues.ts executor/journal-progress.ts ' +
+      'executor/macrostep-runner.ts executor/executor.ts executor/worker.ts backup/ programs/ logic/index.ts',
   ),
   ...within(
     'src/durable/',

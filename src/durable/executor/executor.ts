@@ -1,48 +1,34 @@
-import type { EventObject } from 'xstate';
 import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import type { WorkerContext, WorkerProgram } from '../../../actors/core/worker.ts';
-import type { Alarm, Cancel } from '../../../actors/core/world.ts';
-import type { SynodError } from '../../../actors/support/errors.ts';
+import type { Cancel } from '../../../actors/core/world.ts';
 import { AttemptsAbortedError } from '../../../src/support/attempts-aborted.ts';
-import { isCancel } from '../data/event-type.ts';
-import { UserData } from '../data/user-data.ts';
 import { UncaughtError, UnhandledRejectionError } from '../logic/errors.ts';
-import { rejectionOf, requesterOf } from '../logic/responses.ts';
 import { scope } from '../logic/scope.ts';
-import { FAILURE } from '../logic/steps/definition.ts';
-import type { ActorKey, ChildPath } from '../messages/addresses.ts';
-import { machineOf } from '../messages/addresses.ts';
-import type { DeadLetterReason } from '../messages/dead-letters.ts';
-import { packReports, unpackTasks } from '../messages/executor-frames.ts';
-import type { DeliverTask } from '../messages/executor-messages.ts';
-import { ADAPTING, NO_ENTRY, type Report } from '../messages/executor-messages.ts';
+import { type ActorKey, machineOf } from '../messages/addresses.ts';
+import { unpackTasks } from '../messages/executor-frames.ts';
+import { ADAPTING, type DeliverTask, NO_ENTRY } from '../messages/executor-messages.ts';
 import { type InspectionChannel, InspectionSender } from '../messages/inspection-channel.ts';
 import { Totals } from '../messages/measurements.ts';
-import { isResult } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
 import type { ResolvedSettings } from '../settings.ts';
-import { Activation } from './activation/activation.ts';
-import type { ActivationHost, MachineEntry } from './activation/activation-host.ts';
-import { checkActorKey, reportOfSent } from './activation/conversions.ts';
-import { HeldEmits } from './activation/held-emits.ts';
-import { describeJob } from './activation/queued-jobs.ts';
-import { SentReports, traced } from './activation/sent-reports.ts';
+import { Activation, type ActivationOptions } from './activation/activation.ts';
+import type { ActivationScheduler } from './activation/activation-scheduler.ts';
+import { DeployedCode } from './activation/deployed-code.ts';
+import { Outbox } from './activation/outbox.ts';
+import { OutgoingEvents } from './activation/outgoing-events.ts';
+import { QueuedJobs } from './activation/queued-jobs.ts';
 import { lacksQueue } from './activation/stored-queues.ts';
 import { storedTermsOf } from './activation/stored-terms.ts';
 import type { BackgroundTurns } from './background-turns.ts';
 import type { CallerLink } from './caller/caller-link.ts';
 import { checkExports } from './definitions/check-exports.ts';
-import { DeployedVersions } from './definitions/deployed-versions.ts';
-import { LogicLocator } from './definitions/logic-locator.ts';
-import { PureEvents } from './definitions/pure-events.ts';
 import { BorrowedJobs } from './handover/borrowed-jobs.ts';
 import { ExecutorDrain } from './handover/executor-drain.ts';
-import type { Delivery } from './instance/family.ts';
 import type { Interception } from './instance/interception.ts';
 import { Successors } from './instance/successors.ts';
-import { AttributeFunctions } from './module/attributes.ts';
+import { JournalProgress } from './journal-progress.ts';
+import { MacrostepRunner, type Suspended } from './macrostep-runner.ts';
 import type { UserCode } from './module/machines-module.ts';
-import { machineIn } from './module/machines-module.ts';
 import { ExecutorTracing } from './monitoring/tracing/executor-tracing.ts';
 import { type QueuedTask, type TaskQueue, TaskQueues } from './task-queues.ts';
 
@@ -73,150 +59,107 @@ type LoadedActorTask = Exclude<
   TaskOf<'load' | 'index' | 'borrow' | 'forLoan'>
 >;
 
-/** The saved progress of a task that has to wait. */
-type Suspended =
-  /** The macrostep has not run, and waits for the journal. */
-  | { readonly kind: 'unpacked'; readonly delivery: Delivery }
-  /**
-   * The macrostep has run, and has sent these events. Its children wait for the journal, or its functions for
-   * promise jobs.
-   */
-  | { readonly kind: 'held' | 'open'; readonly sent: SentReports; readonly sequence: number };
-
 /**
  * Runs user machines for a shard on a separate thread. The executor stores nothing: the shard sends snapshots
  * and operations, and the executor reports the results. An operation has no side effects until the shard
  * reports that it is on disk.
  */
-export class Executor implements WorkerProgram, ActivationHost {
+export class Executor implements WorkerProgram {
   readonly charts: Readonly<Record<string, Chart>>;
-  readonly code: UserCode;
-  readonly settings: ExecutorSettings;
-  readonly interception: Interception | undefined;
-  readonly caller: CallerLink | undefined;
-  readonly logic: LogicLocator;
-  readonly data: UserData;
-  readonly versions: DeployedVersions;
-  readonly attributes: AttributeFunctions;
-  readonly successors: Successors = new Successors();
-  readonly totals: Totals = new Totals();
-  readonly tracing: ExecutorTracing;
-  readonly heldEmits: HeldEmits;
-  readonly inspection: InspectionSender | undefined;
-  readonly isDurable: boolean;
-  readonly alarm: Alarm;
-  readonly timeMs: () => number;
-  readonly clock: WorkerContext['clock'];
-  /** When the first frame of the current epoch has arrived. */
-  deployedMs: number | undefined;
   readonly #context: WorkerContext;
+  readonly #settings: ExecutorSettings;
   readonly #config: unknown;
-  readonly #stopAnnouncing: Cancel | undefined;
-  readonly #machines = new Map<string, MachineEntry>();
   readonly #activations = new Map<number, Activation>();
-  #queues: TaskQueues<Suspended>;
-  /** Activations whose promises are held back until the journal is durable up to `sequence`. */
-  #held: { readonly activation: Activation; readonly sequence: number }[] = [];
-  #reports: Report[] = [];
-  /**
-   * Buffers the events sent during a macrostep. They must reach the shard together with the macrostep's result, or they
-   * could be sent twice.
-   */
-  #sentInMacrostep: SentReports | undefined;
-  #epoch = 0;
-  /** Whether the shard has stopped the epoch, and no longer reads its reports. */
-  #isFenced = false;
-  #durable = 0;
-  /** The highest sequence numbers that a task has waited for, and that the shard was asked to make durable. */
-  #needed = 0;
-  #requested = 0;
+  readonly #journal = new JournalProgress();
+  readonly #totals = new Totals();
+  readonly #outbox: Outbox;
+  readonly #runner: MacrostepRunner;
+  readonly #deployed: DeployedCode;
+  readonly #queuedJobs: QueuedJobs;
   readonly #drain: ExecutorDrain;
   readonly #borrowed: BorrowedJobs;
+  readonly #activationOptions: ActivationOptions;
+  readonly #stopAnnouncing: Cancel | undefined;
+  #queues: TaskQueues<Suspended>;
   #isStopped = false;
   #isScheduled = false;
 
   /** @param config The values to keep out of warnings about uncaught errors. */
   constructor(context: WorkerContext, code: UserCode, settings: ExecutorSettings, config?: unknown) {
-    const { isDurable, inspection } = settings;
-    this.settings = settings;
-    this.#queues = new TaskQueues(settings.turns !== undefined);
-    this.interception = settings.interception;
-    this.caller = settings.caller;
-    this.#config = config;
+    const { clock, timeMs } = context;
+    const { isDurable, interception, caller } = settings;
+    const activations = this.#activations;
+    const totals = this.#totals;
     this.#context = context;
-    this.isDurable = isDurable;
-    this.alarm = context.alarm;
-    this.timeMs = context.timeMs;
-    this.clock = context.clock;
-    this.heldEmits = new HeldEmits(context.clock, (report) => this.report(report));
+    this.#settings = settings;
+    this.#config = config;
+    this.#queues = new TaskQueues(settings.turns !== undefined);
+
+    const schedulePost = (): void => this.#schedule();
+    const outbox = new Outbox({ context, totals, interception, activations, schedulePost });
+    this.#outbox = outbox;
+    this.#runner = new MacrostepRunner(context, outbox, this.#journal);
+
+    const runFor = (activation: Activation, run: () => void): void => this.#runner.runFor(activation, run);
+    const shutDown = (activation: Activation): void => this.#shutDown([activation]);
     this.#drain = new ExecutorDrain({
+      clock,
+      activations,
+      caller,
+      runFor,
+      shutDown,
+      report: (report) => outbox.report(report),
       warnOfAborts: () => this.#warnOfAborts(),
-      clock: context.clock,
-      activations: this.#activations,
-      caller: settings.caller,
-      report: (report) => this.report(report),
-      runFor: (activation, run) => this.#runAs(activation, NO_ENTRY, run),
       isSuspended: ({ number }) => this.#queues.progressOf(number) !== undefined,
-      shutDown: (activation) => this.#shutDown([activation]),
       stopAll: () => {
         this.#post();
         this.#stopAll();
       },
     });
-    this.#borrowed = new BorrowedJobs({
-      drain: this.#drain,
-      activations: this.#activations,
-      timeMs: context.timeMs,
-      runFor: (activation, run) => this.#runAs(activation, NO_ENTRY, run),
-      shutDown: (activation) => this.#shutDown([activation]),
+    this.#borrowed = new BorrowedJobs({ drain: this.#drain, activations, timeMs, runFor, shutDown });
+
+    const tracing = new ExecutorTracing(context);
+    const inspection = settings.inspection && new InspectionSender(settings.inspection);
+    this.#stopAnnouncing = inspection?.onAttached(() => {
+      for (const activation of activations.values()) activation.announce();
     });
-    this.tracing = new ExecutorTracing(context);
-    this.inspection = inspection && new InspectionSender(inspection);
-    this.#stopAnnouncing = this.inspection?.onAttached(() => {
-      for (const activation of this.#activations.values()) activation.announce();
+
+    const outgoing = new OutgoingEvents({
+      code,
+      settings,
+      outbox,
+      tracing,
+      interception,
+      keepForDetached: (report) => this.#drain.detached.keepsSent(report),
     });
-    this.code = code;
-    this.logic = new LogicLocator(code.exported);
-    this.versions = new DeployedVersions(code, (machine, version) =>
-      this.report({ kind: 'earlierVersion', machine, version }),
-    );
-    const warn = (warning: SynodError) => this.warn(warning);
-    this.data = new UserData({ codecs: code.codecs, settings, outgoing: this, warn });
-    this.attributes = new AttributeFunctions(code, warn, (machine, names) =>
-      this.report({ kind: 'attributeNames', machine, names }),
-    );
+    this.#deployed = new DeployedCode({ code, data: outgoing.data, isDurable, timeMs, outbox });
+    this.#queuedJobs = new QueuedJobs(this.#deployed, interception);
+    this.#activationOptions = {
+      deployed: this.#deployed,
+      outbox,
+      outgoing,
+      scheduler: this.#createScheduler(),
+      monitoring: { clock, timeMs, totals, tracing, inspection },
+      queuedJobs: this.#queuedJobs,
+      successors: new Successors(),
+      interception,
+      caller,
+    };
     this.charts = Object.fromEntries(
       Array.from(code.machines, ([name, machine]) => [name, chartOf(machine)]),
     );
   }
 
-  machineNamed(name: string): MachineEntry | undefined {
-    const machine = machineIn(this.code, name);
-    if (machine !== undefined && !this.#machines.has(name))
-      this.#machines.set(name, {
-        machine,
-        pureEvents: new PureEvents(machine),
-        warned: new Set(),
-        checkedChildren: new WeakSet(),
-      });
-    return this.#machines.get(name);
-  }
-
-  /** Nothing would start the attempt of an in-memory actor later. */
-  holdsAttempts(activation: number): boolean {
-    return this.isDurable && this.#drain.holds(activation);
-  }
-
   receive(bytes: Uint8Array): void {
     const frame = unpackTasks(bytes);
-    if (this.#isStopped || frame.epoch < this.#epoch) return;
-    if (frame.epoch === this.#epoch && this.#isFenced) return;
-    if (frame.epoch > this.#epoch || frame.kind === 'stop') this.#beginEpoch(frame.epoch);
-    this.deployedMs ??= this.timeMs();
-    this.#isFenced = frame.kind === 'stop';
+    const { epoch, isFenced } = this.#outbox;
+    if (this.#isStopped || frame.epoch < epoch) return;
+    if (frame.epoch === epoch && isFenced) return;
+    if (frame.epoch > epoch || frame.kind === 'stop') this.#beginEpoch(frame.epoch, frame.kind === 'stop');
+    this.#deployed.noteFrame();
     if (frame.kind === 'stop' || this.#drain.phase === 'drained') return;
-    if (frame.durable > this.#durable) this.#queues.noteDurable(frame.durable);
-    this.#durable = frame.durable;
+    if (frame.durable > this.#journal.durable) this.#queues.noteDurable(frame.durable);
+    this.#journal.durable = frame.durable;
     for (const task of frame.tasks) {
       if (task.kind === 'release') this.#release(task.count, task.partitions);
       else if (task.kind === 'promote') this.#queues.promote(task.activation);
@@ -228,7 +171,7 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   /** Stops the actors that still run, and ignores all later frames, even if the node becomes the leader. */
   stop(): void {
-    this.interception?.noteStopping();
+    this.#settings.interception?.noteStopping();
     // The attempts that are aborted here belong to a close, which `finish` reports, or to a lost lease.
     this.#warnOfAborts();
     this.#drain.abort();
@@ -256,91 +199,52 @@ export class Executor implements WorkerProgram, ActivationHost {
   uncaught(error: unknown, owner: number, isRejection = false): void {
     const activation = this.#activations.get(owner);
     if (activation?.isOver === false) {
-      this.#runAs(activation, NO_ENTRY, () => activation.uncaught(error, isRejection));
+      this.#runner.runFor(activation, () => activation.uncaught(error, isRejection));
       return;
     }
     const packError = (): Uint8Array =>
-      this.data.packThrown(isRejection ? new UnhandledRejectionError(error) : error);
+      this.#deployed.data.packThrown(isRejection ? new UnhandledRejectionError(error) : error);
     if (this.#drain.detached.failLoan(owner, packError)) return;
     // The promise of such an attempt may never settle, and only its repetition can fail the actor.
     this.#drain.detached.abandon(owner);
     const warning = new UncaughtError(error, this.#config);
     // No shard reads the reports during the start or on a follower.
     if (this.#context.warn !== undefined) this.#context.warn(warning);
-    else this.warn(warning);
+    else this.#outbox.warn(warning);
   }
 
-  report(report: Report): void {
-    if (this.interception !== undefined) {
-      const activation = this.#activationOf(report);
-      if (activation !== undefined) this.interception.noteReport(activation.key, report);
-    }
-    this.heldEmits.releaseBefore(report);
-    this.#reports.push(report);
-    this.#schedule();
+  #createScheduler(): ActivationScheduler {
+    const { clock, timeMs, alarm } = this.#context;
+    return {
+      clock,
+      timeMs,
+      alarm,
+      // Nothing would start the attempt of an in-memory actor later.
+      holdsAttempts: (activation) => this.#settings.isDurable && this.#drain.holds(activation),
+      adapt: (activation, run) => this.#adapt(activation, run),
+      saveLater: (activation, delayMs) => this.#saveLater(activation, delayMs),
+    };
   }
 
-  reportNow(report: Report): void {
-    // Between macrosteps, the pending reports are complete, and must not wait for blocking code either.
-    const reports = this.#sentInMacrostep === undefined ? [...this.#reports.splice(0), report] : [report];
-    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports }));
-  }
-
-  /**
-   * Reports an outgoing event to the shard.
-   * @throws TypeError if the value is not an event, since it would make the receiver fail.
-   */
-  sent(to: ActorKey, event: EventObject, path: ChildPath): void {
-    if (typeof event?.type !== 'string')
-      throw new TypeError(`an event for ${to.join('/')} must be an object with a \`type\``);
-    const report = reportOfSent(this, to, event, path);
-    if (this.#sentInMacrostep !== undefined) {
-      this.interception?.noteSent(this.#sentInMacrostep.sender.key, to);
-      this.#sentInMacrostep.add(report);
-    } else if (report.operation.kind !== 'unwatch') {
-      // Between macrosteps, an invocation stops only because its actor is unloaded. It resumes later and
-      // needs its watch.
-      const sent = traced(report, this.tracing.active);
-      if (!this.#drain.detached.keepsSent(sent)) this.report(sent);
-    }
-  }
-
-  dropped([machine, id]: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
-    const operation = { kind: 'post', machine, id, data: this.data.tryPack(event)!, path } as const;
-    this.#sentInMacrostep?.add({ kind: 'unsent', operation, reason });
-  }
-
-  adapt<Result>(activation: number, run: () => Result): Result {
+  #adapt<Result>(activation: number, run: () => Result): Result {
     // The code of an in-memory system cannot change.
-    return this.isDurable ? this.#context.runAs(activation, ADAPTING, run) : run();
+    return this.#settings.isDurable ? this.#context.runAs(activation, ADAPTING, run) : run();
   }
 
-  saveLater(activation: Pick<Activation, 'number' | 'isOver'>, delayMs: number): void {
+  #saveLater(activation: Pick<Activation, 'number' | 'isOver'>, delayMs: number): void {
     const queueSave = (): void => {
       if (activation.isOver) return;
       this.#queues.push({ kind: 'save', activation: activation.number, sequence: NO_ENTRY });
       this.#schedule();
     };
     if (delayMs === 0) queueSave();
-    else this.clock.after(delayMs, queueSave);
-  }
-
-  checkKey(key: ActorKey): void {
-    checkActorKey(key, this.code.machines);
-  }
-
-  warn({ code, message }: SynodError): void {
-    this.report({ kind: 'warning', code: code as `SYNOD_${string}`, message });
+    else this.#context.clock.after(delayMs, queueSave);
   }
 
   #warnOfAborts(): void {
     const count = this.#drain.abortedAttempts;
     this.#drain.abortedAttempts = 0;
     if (count > 0) this.#context.warn?.(new AttemptsAbortedError(count));
-  }
-
-  #runAs<Result>({ number, key }: Activation, sequence: number, run: () => Result): Result {
-    return this.#context.runAs(number, sequence, () => scope.run({ key }, run));
   }
 
   #schedule(): void {
@@ -352,18 +256,18 @@ export class Executor implements WorkerProgram, ActivationHost {
   #work(): void {
     // Suppress scheduling, because this call posts its reports when it finishes.
     this.#isScheduled = true;
-    this.#startHeld();
+    this.#runner.startHeld();
     this.#queues.beginSlice();
     const spentMs = this.#runSlice(SLICE_MS, false);
     this.#endSlice(false);
-    this.settings.turns?.noteForeground(spentMs);
+    this.#settings.turns?.noteForeground(spentMs);
   }
 
   readonly #workInBackground = (ms: number): void =>
     scope.run(undefined, () => {
       const wasScheduled = this.#isScheduled;
       this.#isScheduled = true;
-      this.#startHeld();
+      this.#runner.startHeld();
       this.#runSlice(Math.max(ms, SLICE_MS), true);
       this.#endSlice(wasScheduled);
     });
@@ -373,7 +277,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#post();
     const queues = this.#queues;
     this.#isScheduled = isScheduled;
-    if (queues.hasBackground) this.settings.turns!.request(this.#workInBackground, queues.hasAwaited);
+    if (queues.hasBackground) this.#settings.turns!.request(this.#workInBackground, queues.hasAwaited);
     if (queues.hasReady || queues.hasYielded) this.#schedule();
   }
 
@@ -392,10 +296,10 @@ export class Executor implements WorkerProgram, ActivationHost {
         continue;
       }
       this.#queues.finish(queue);
-      const activation = this.#activationOf(task);
+      const activation = 'activation' in task ? this.#activations.get(task.activation) : undefined;
       // Permits stay unused while an accepted cancellation is among the tasks, so that it finds their steps unstarted.
       if (activation?.hasDeferred && queue.cancelTask === undefined)
-        this.#runAs(activation, NO_ENTRY, () => activation.startDeferred());
+        this.#runner.runFor(activation, () => activation.startDeferred());
       activation?.instance?.functions?.releaseHeld();
       this.#drain.update(activation);
     }
@@ -403,18 +307,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   #post(): void {
-    if (this.#needed > this.#requested) this.#reports.push({ kind: 'waiting', sequence: this.#needed });
-    this.#requested = this.#needed;
-    if (this.#reports.length === 0) return;
-    const totals = this.totals.take();
-    if (totals.length > 0) this.#reports.push({ kind: 'totals', totals });
-    const reports = this.#reports;
-    this.#reports = [];
-    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports }));
-  }
-
-  #activationOf(message: QueuedTask | Report): Activation | undefined {
-    return 'activation' in message ? this.#activations.get(message.activation) : undefined;
+    this.#outbox.post(this.#journal.takeRequest());
   }
 
   /**
@@ -431,7 +324,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (queue.cancelTask !== undefined) activation?.setCancelQueued(true);
     if (queue.progress?.kind === 'open') {
       const { sequence } = queue.progress;
-      if (!this.#continueMacrostep(activation, sequence, queue)) return false;
+      if (!this.#runner.continueMacrostep(activation, sequence, queue)) return false;
       // Otherwise, the macrostep was that of an overdue timer, which precedes the delivery.
       if (task.kind === 'load' || sequence === task.sequence) return true;
     }
@@ -446,14 +339,14 @@ export class Executor implements WorkerProgram, ActivationHost {
     }
     // A drain or a move may have stopped the actor since the shard sent the task.
     if (activation === undefined) return true;
-    this.#saveJoinedBefore(task, activation, queue);
+    this.#runner.saveJoinedBefore(task, activation, queue);
     return this.#runOnActor(task, activation, queue);
   }
 
   #runOnActor(task: LoadedActorTask, activation: Activation, queue: TaskQueue<Suspended>): boolean {
     switch (task.kind) {
       case 'deliver':
-        return this.#deliver(activation, task, queue);
+        return this.#runner.deliver(activation, task, queue);
       case 'pause':
       case 'resume':
         return this.#pauseOrResume(activation, task);
@@ -461,13 +354,13 @@ export class Executor implements WorkerProgram, ActivationHost {
         return this.#stopActor(activation, task.sequence);
       case 'unload':
         this.#activations.delete(activation.number);
-        this.#runAs(activation, NO_ENTRY, () => activation.unload());
+        this.#runner.runFor(activation, () => activation.unload());
         return true;
       case 'permit':
         activation.addPermit(task);
         return true;
       case 'start':
-        this.#runAs(activation, NO_ENTRY, () => activation.noteStartStored(task.child));
+        this.#runner.runFor(activation, () => activation.noteStartStored(task.child));
         return true;
       case 'exempt':
         this.#drain.exempt(activation);
@@ -484,61 +377,38 @@ export class Executor implements WorkerProgram, ActivationHost {
   #describe({ histories }: TaskOf<'describe'>): void {
     // The executor serves a new leader, so the last drain was not for its own host.
     this.#drain.hasCleanups = false;
-    for (const warning of checkExports(this.code)) this.warn(warning);
-    if (this.isDurable) this.attributes.restart();
-    this.report({
+    const { code, attributes, versions } = this.#deployed;
+    for (const warning of checkExports(code)) this.#outbox.warn(warning);
+    if (this.#settings.isDurable) attributes.restart();
+    this.#outbox.report({
       kind: 'machines',
-      machines: this.versions
+      machines: versions
         .resume(histories)
-        .map((summary) => ({ ...summary, ...describeJob(summary.machine, this) })),
-      queues: this.code.queues.list,
-      perProcess: this.settings.perProcess,
+        .map((summary) => ({ ...summary, ...this.#queuedJobs.describe(summary.machine) })),
+      queues: code.queues.list,
+      perProcess: this.#settings.perProcess,
     });
   }
 
   #load({ activation: number, sequence, load }: TaskOf<'load'>, queue: TaskQueue<Suspended>): boolean {
     if (this.#drain.phase === 'draining') return true;
-    if (!this.#isDurableUpTo(sequence)) return false;
+    if (!this.#journal.isDurableUpTo(sequence)) return false;
     const previous = load.previous === undefined ? undefined : this.#activations.get(load.previous);
     if (previous !== undefined) this.#activations.delete(previous.number);
-    if (load.history !== undefined) this.versions.resumeOne(machineOf(load.key), load.history);
-    const activation = new Activation(number, load, this);
+    if (load.history !== undefined) this.#deployed.versions.resumeOne(machineOf(load.key), load.history);
+    const activation = new Activation(number, load, this.#activationOptions);
     this.#activations.set(number, activation);
     if (queue.cancelTask !== undefined) activation.setCancelQueued(true);
-    if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
-    return this.#inMacrostep(activation, NO_ENTRY, queue, () => {
+    if (load.retry !== undefined) this.#totals.increment('operator', machineOf(load.key));
+    return this.#runner.inMacrostep(activation, NO_ENTRY, queue, () => {
       activation.load(load, previous);
       return true;
     });
   }
 
-  /** Saves the joined macrosteps of an actor, unless the next task can join them too. */
-  #saveJoinedBefore(task: QueuedTask, activation: Activation, queue: TaskQueue<Suspended>): void {
-    if (activation.unsavedMacrosteps === undefined) return;
-    const hasBegun = queue.progress !== undefined;
-    if (hasBegun || mayJoin(task, activation)) return;
-    this.#inMacrostep(activation, NO_ENTRY, queue, () => {
-      activation.save();
-      return true;
-    });
-  }
-
-  /** Delivers an entry of the mailbox, after the timers that were due before it. */
-  #deliver(activation: Activation, task: DeliverTask, queue: TaskQueue<Suspended>): boolean {
-    activation.beginDelivery(task);
-    const hasBegun = queue.progress !== undefined;
-    if (!hasBegun && !this.#fireOverdue(activation, task, queue)) return false;
-    if (activation.isOver) return true;
-    if (queue.cancelTask === task) queue.cancelTask = undefined;
-    // This cancellation is no longer queued, but another one may follow it.
-    if (activation.isCancelQueued && isCancel(task.operation))
-      activation.setCancelQueued(queue.cancelTask !== undefined);
-    return this.#inMacrostep(activation, task.sequence, queue, () => this.#runEntry(activation, task, queue));
-  }
-
   #pauseOrResume(activation: Activation, task: TaskOf<'pause' | 'resume'>): boolean {
     // The promises that an earlier macrostep has held back must start before the pause is confirmed.
-    if (activation.held !== 'none' && !this.#isDurableUpTo(task.sequence)) return false;
+    if (activation.held !== 'none' && !this.#journal.isDurableUpTo(task.sequence)) return false;
     if (task.kind === 'resume') activation.setCancelQueued(task.isCancelQueued === true);
     activation.setPaused(task.kind === 'pause');
     return true;
@@ -546,172 +416,43 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   #stopActor(activation: Activation, sequence: number): boolean {
     // Stopping a child is a side effect, so the request must be on disk first.
-    if (activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
+    if (activation.hasActiveChildren && !this.#journal.isDurableUpTo(sequence)) return false;
     this.#activations.delete(activation.number);
-    this.#runAs(activation, NO_ENTRY, () => activation.stop());
-    this.report({ kind: 'stopped', activation: activation.number });
+    this.#runner.runFor(activation, () => activation.stop());
+    this.#outbox.report({ kind: 'stopped', activation: activation.number });
     return true;
   }
 
   #index({ activation, key, snapshot, checksQueues }: TaskOf<'index'>): void {
-    const values = this.adapt(activation, () => storedTermsOf(key, snapshot, this.attributes, this));
+    const deployed = this.#deployed;
+    const values = this.#adapt(activation, () => storedTermsOf(key, snapshot, deployed.attributes, deployed));
     const respond = (fits: boolean): void =>
-      this.report({ kind: 'indexed', activation, terms: undefined, ...(fits && values) });
-    const check = lacksQueue(key, snapshot, this);
+      this.#outbox.report({ kind: 'indexed', activation, terms: undefined, ...(fits && values) });
+    const check = lacksQueue(key, snapshot, deployed);
     const advance = (): void => {
-      const { done, value } = this.adapt(activation, () => check.next());
+      const { done, value } = this.#adapt(activation, () => check.next());
       if (done) respond(!value);
-      else this.clock.soon(advance);
+      else this.#context.clock.soon(advance);
     };
     if (checksQueues && values !== undefined) advance();
     else respond(true);
-  }
-
-  /** Runs user code on behalf of an activation. If the code throws, only that actor fails. */
-  #inMacrostep(
-    activation: Activation,
-    sequence: number,
-    queue: TaskQueue<Suspended>,
-    run: () => boolean,
-  ): boolean {
-    const { progress } = queue;
-    const isNew = progress === undefined || progress.kind === 'unpacked';
-    const sent = isNew ? (activation.unsavedSent ?? new SentReports(activation)) : progress.sent;
-    const firstReport = this.#reports.length;
-    this.#sentInMacrostep = sent;
-    const isComplete = this.#runAs(activation, sequence, () => {
-      try {
-        return run();
-      } catch (error) {
-        activation.fail(sequence === NO_ENTRY ? 'failed' : 'threw', error);
-        return true;
-      }
-    });
-    this.#sentInMacrostep = undefined;
-    if (isComplete)
-      queue.progress = activation.isMacrostepOpen ? { kind: 'open', sent, sequence } : undefined;
-    if (activation.isMacrostepOpen) return false;
-    activation.unsavedSent = activation.unsavedMacrosteps && sent;
-    if (!isComplete) return false;
-    if (activation.unsavedSent !== undefined) return true;
-    // A macrostep that failed is rolled back, together with everything that it has sent.
-    if (activation.isOver && !activation.hasFinished) return true;
-    // The last events of an actor must arrive before the notification that it has finished.
-    const results = activation.hasFinished ? this.#reports.splice(firstReport) : undefined;
-    for (const report of sent.take()) this.#reports.push(report);
-    if (results !== undefined) for (const report of results) this.#reports.push(report);
-    if (activation.instance?.functions?.refusal !== undefined)
-      this.#runAs(activation, NO_ENTRY, () => activation.strandAfterMacrostep());
-    return true;
-  }
-
-  #continueMacrostep(
-    activation: Activation | undefined,
-    sequence: number,
-    queue: TaskQueue<Suspended>,
-  ): boolean {
-    if (activation?.isMacrostepOpen !== true) {
-      queue.progress = undefined;
-      return true;
-    }
-    return this.#inMacrostep(activation, sequence, queue, () => {
-      activation.continueMacrostep();
-      return true;
-    });
-  }
-
-  /**
-   * Fires the timers that precede a delivery, each in a macrostep of its own. Returns false if it has to wait for the
-   * journal, because only the stored entry fixes this order.
-   */
-  #fireOverdue(
-    activation: Activation,
-    { sequence, isObserved, afterTimersMs }: DeliverTask,
-    queue: TaskQueue<Suspended>,
-  ): boolean {
-    if (afterTimersMs === undefined) return true;
-    for (const timer of activation.timersDueBefore(afterTimersMs)) {
-      if (!this.#isDurableUpTo(sequence)) return false;
-      if (activation.isOver) break;
-      const isComplete = this.#inMacrostep(activation, NO_ENTRY, queue, () => {
-        activation.fire(timer, isObserved);
-        return true;
-      });
-      if (!isComplete) return false;
-    }
-    return true;
-  }
-
-  /** Runs the macrostep of an entry. One without side effects runs early, while the entry is still being stored. */
-  #runEntry(activation: Activation, task: DeliverTask, queue: TaskQueue<Suspended>): boolean {
-    const { sequence, operation, origin } = task;
-    const { progress } = queue;
-    if (progress?.kind === 'held') {
-      if (!this.#isDurableUpTo(sequence)) return false;
-      activation.startHeld(true);
-      activation.finishMacrostep();
-      return true;
-    }
-    const delivery = progress?.kind === 'unpacked' ? progress.delivery : activation.unpack(operation, origin);
-    if (delivery === undefined) return true;
-    const isEarly = sequence > this.#durable;
-    if (isEarly && !activation.isPure(delivery)) {
-      queue.progress = { kind: 'unpacked', delivery };
-      return this.#isDurableUpTo(sequence);
-    }
-    const storedMode = origin === 'format4' ? 'format4' : 'normal';
-    const mode = isEarly ? 'early' : storedMode;
-    const isUnhandled = requesterOf(operation) !== undefined && activation.ignores(delivery);
-    if (!activation.macrostep(delivery, mode, task)) return true;
-    if (isUnhandled)
-      this.#sentInMacrostep!.add({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
-    const { held } = activation;
-    if (held === 'others') {
-      queue.progress = { kind: 'held', sent: this.#sentInMacrostep!, sequence };
-      activation.suspendMacrostep();
-      return this.#isDurableUpTo(sequence);
-    }
-    activation.finishMacrostep();
-    if (held === 'promises' && !this.#isDurableUpTo(sequence)) this.#held.push({ activation, sequence });
-    return true;
-  }
-
-  /**
-   * Returns whether the journal is durable up to `sequence`. If not, asks the shard to notify the executor
-   * when it is.
-   */
-  #isDurableUpTo(sequence: number): boolean {
-    if (sequence <= this.#durable) return true;
-    this.#needed = Math.max(this.#needed, sequence);
-    return false;
-  }
-
-  #startHeld(): void {
-    if (this.#held.length === 0) return;
-    const held = this.#held;
-    this.#held = held.filter(({ sequence }) => sequence > this.#durable);
-    for (const { activation, sequence } of held)
-      if (sequence <= this.#durable) this.#runAs(activation, NO_ENTRY, () => activation.startHeld(false));
   }
 
   /**
    * Stops all actors and discards pending reports. The shard has fenced off the previous epoch, so its
    * results can no longer be stored.
    */
-  #beginEpoch(epoch: number): void {
+  #beginEpoch(epoch: number, isFenced: boolean): void {
     this.#drain.noteFenced();
     this.#stopAll();
-    this.heldEmits.clear();
-    this.#reports = [];
-    this.#epoch = epoch;
-    this.deployedMs = undefined;
-    this.#needed = 0;
-    this.#requested = 0;
+    this.#outbox.beginEpoch(epoch, isFenced);
+    this.#deployed.beginEpoch();
+    this.#journal.beginEpoch();
   }
 
   #stopAll(): void {
-    this.#queues = new TaskQueues(this.settings.turns !== undefined);
-    this.#held = [];
+    this.#queues = new TaskQueues(this.#settings.turns !== undefined);
+    this.#runner.dropHeld();
     this.#shutDown([...this.#activations.values()]);
   }
 
@@ -725,23 +466,11 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#drain.noteAborted(activation, activation.instance?.runningAttempts ?? []);
     this.#warnOfAborts();
     this.#shutDown(activations);
-    this.report({ kind: 'released', partitions });
+    this.#outbox.report({ kind: 'released', partitions });
   }
 
   #shutDown(activations: readonly Activation[]): void {
     for (const { number } of activations) this.#activations.delete(number);
-    for (const activation of activations) this.#runAs(activation, NO_ENTRY, () => activation.shutDown());
+    for (const activation of activations) this.#runner.runFor(activation, () => activation.shutDown());
   }
-}
-
-/** Returns whether a task can run before the earlier macrosteps of its activation are saved. */
-function mayJoin(task: QueuedTask, activation: Activation): boolean {
-  if (task.kind !== 'deliver') return task.kind === 'permit' || task.kind === 'start';
-  const { operation, afterTimersMs } = task;
-  // After that failure, the joined macrosteps would be repeated with a save for each.
-  if (operation.kind === 'timer' && activation.instance?.timerIdOf(operation.timer) === FAILURE) return false;
-  return (
-    isResult(operation) &&
-    (afterTimersMs === undefined || activation.timersDueBefore(afterTimersMs).length === 0)
-  );
 }

@@ -41,19 +41,26 @@ import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, MacrostepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
+import type { Successors } from '../instance/successors.ts';
 import type { TermTracker } from '../module/attributes.ts';
-import { ActivationMonitor } from '../monitoring/activation-monitor.ts';
+import { ActivationMonitor, type Monitoring } from '../monitoring/activation-monitor.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
-import type { ActivationHost } from './activation-host.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
 import { DeferredStarts } from './deferred-starts.ts';
-import { InstanceServices } from './instance-services.ts';
+import { InstanceServices, type InstanceServicesOptions } from './instance-services.ts';
 import { JoinedMacrosteps } from './joined-macrosteps.ts';
 import { hasAdvanced, prepareLoad, releaseAbandonedWatches } from './loading.ts';
-import { queueJob } from './queued-jobs.ts';
+import type { QueuedJobs } from './queued-jobs.ts';
 import type { SentReports } from './sent-reports.ts';
 import { Snapshots } from './snapshots.ts';
 import { EMITTED, StatePacker } from './state-packer.ts';
+
+/** The collaborators that the activations of an executor share. */
+export interface ActivationOptions extends InstanceServicesOptions {
+  readonly monitoring: Monitoring;
+  readonly queuedJobs: QueuedJobs;
+  readonly successors: Successors;
+}
 
 /** The snapshot from which an actor is being loaded. */
 interface Loading {
@@ -69,6 +76,8 @@ interface Loading {
  */
 export class Activation extends InstanceServices implements InstanceOptions {
   readonly recorder: EmitRecorder | undefined;
+  readonly #queuedJobs: QueuedJobs;
+  readonly #successors: Successors;
   readonly #monitor: ActivationMonitor;
   readonly #snapshots: Snapshots;
   readonly #packer: StatePacker;
@@ -94,22 +103,25 @@ export class Activation extends InstanceServices implements InstanceOptions {
   /** The rest of a macrostep in which a durable function is running, and how that macrostep is going to be reported. */
   #open: { readonly kind: StateReport['kind']; readonly resume: () => void } | undefined;
 
-  constructor(number: number, load: Load, host: ActivationHost) {
-    super(number, load, host);
+  constructor(number: number, load: Load, options: ActivationOptions) {
+    super(number, load, options);
+    const { deployed } = options;
     const { key, recording, reportsPromises } = load;
+    this.#queuedJobs = options.queuedJobs;
+    this.#successors = options.successors;
     this.#reportsPromises = reportsPromises;
-    this.#snapshots = new Snapshots(key, host);
-    this.#packer = new StatePacker(key, this.#snapshots, host.data);
+    this.#snapshots = new Snapshots(key, deployed);
+    this.#packer = new StatePacker(key, this.#snapshots, deployed.data);
     this.#joined = new JoinedMacrosteps(load.savesEachStep !== true);
-    this.#monitor = new ActivationMonitor(this, host);
+    this.#monitor = new ActivationMonitor(this, options.monitoring);
     this.recorder =
       recording &&
       new EmitRecorder(recording, {
-        pack: (event) => host.data.pack(key, event, EMITTED),
+        pack: (event) => deployed.data.pack(key, event, EMITTED),
         emittedBetweenMacrosteps: (isUrgent) =>
-          host.heldEmits.hold(number, this.recorder!, isUrgent ? 0 : recording.batchMs),
+          this.outbox.holdEmits(number, this.recorder!, isUrgent ? 0 : recording.batchMs),
       });
-    this.#changedTerms = host.attributes.trackerOf(key);
+    this.#changedTerms = deployed.attributes.trackerOf(key);
   }
 
   /** Undefined before the actor has started, and after it has left memory. */
@@ -178,7 +190,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   load(load: Load, previous: Activation | undefined): void {
     if (previous !== undefined) this.#snapshots.inherit(previous.#snapshots);
     if (load.snapshot === undefined && this.entry !== undefined) return;
-    const resumeUnchanged = this.host.adapt(this.number, () => this.#adapt(load));
+    const resumeUnchanged = this.scheduler.adapt(this.number, () => this.#adapt(load));
     resumeUnchanged?.();
   }
 
@@ -189,10 +201,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
   unpack(operation: MachineOperation, origin: Origin): Delivery | undefined {
     if (operation.kind === 'start') this.#snapshots.spareBytes -= operation.data?.byteLength ?? 0;
     try {
-      return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.host);
+      return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.outgoing);
     } catch (cause) {
       // During a deploy, the input may come from code that has a further codec.
-      if (operation.kind !== 'start' || !this.host.isDurable) throw cause;
+      if (operation.kind !== 'start' || !this.deployed.isDurable) throw cause;
       this.#reportUnreadable({ snapshot: undefined, version: undefined }, cause);
       return undefined;
     }
@@ -235,7 +247,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       this.save();
       if (this.#isOver) return false;
     }
-    this.host.report({ kind: 'skipped', activation: this.number });
+    this.outbox.report({ kind: 'skipped', activation: this.number });
     return false;
   }
 
@@ -277,7 +289,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (isPartOfMacrostep) this.#monitor.resume();
     const start = () => this.#instance?.startHeld(isPartOfMacrostep);
     if (isPartOfMacrostep) this.#monitor.tracer.inMacrostep(start);
-    else this.host.tracing.run(undefined, start);
+    else this.#monitor.tracer.outsideMacrostep(start);
   }
 
   /** Whether any attempt or promise waits for {@link startDeferred}. */
@@ -292,7 +304,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   addPermit({ attemptId, hasRate, queue }: Extract<Task, { readonly kind: 'permit' }>): void {
     if (this.#isPaused || this.haltsAfterStart || this.#instance === undefined) return;
     if (queue !== undefined && this.#instance.attempts?.queueOf(attemptId) !== queue) return;
-    const report = (): void => this.host.report({ kind: 'started', activation: this.number, attemptId });
+    const report = (): void => this.outbox.report({ kind: 'started', activation: this.number, attemptId });
     const onStart = (): void => this.starts.afterStart(childOfAttempt(attemptId), report);
     this.#deferred ??= new DeferredStarts(this.#instance);
     this.#deferred.addPermit(attemptId, hasRate ? onStart : undefined);
@@ -318,7 +330,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #failIfSettled(instance: Instance): void {
     if (this.isCancelQueued || this.unsavedMacrosteps !== undefined || instance.hasQueuedResults) return;
     const { error, result } = instance.attempts!.exhaustion();
-    this.fail('failed', error, operationOfInput(this.key, result, this.host));
+    this.fail('failed', error, operationOfInput(this.key, result, this.deployed));
   }
 
   /** Runs the attempt whose start the shard has stored. */
@@ -366,7 +378,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
    */
   operationOf(input: Input): InputOperation {
     return withTrace(
-      operationOfInput(this.key, input, this.host),
+      operationOfInput(this.key, input, this.deployed),
       this.#monitor.tracer.traceOfArrived(input),
     );
   }
@@ -402,22 +414,22 @@ export class Activation extends InstanceServices implements InstanceOptions {
   fail(kind: 'threw' | 'failed', error: unknown, exhausted?: InputOperation): void {
     if (this.unsavedMacrosteps !== undefined) {
       // The repetition may not lead to an error of asynchronous code again.
-      if (kind === 'failed') this.host.warn(new UncaughtError(error));
+      if (kind === 'failed') this.outbox.warn(new UncaughtError(error));
       this.stop();
-      this.host.report({ kind: 'interrupted', activation: this.number });
+      this.outbox.report({ kind: 'interrupted', activation: this.number });
       return;
     }
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
-    this.host.code.serviceUse?.explain(error, {});
-    const bytes = this.host.data.packThrown(error);
+    this.deployed.code.serviceUse?.explain(error, {});
+    const bytes = this.deployed.data.packThrown(error);
     const timer =
-      this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.host), this.macrostepTrace);
+      this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.deployed), this.macrostepTrace);
     const failedStart = this.#eventType === INIT ? this.#packer.packFailedStart(this.#instance) : undefined;
     const isDeaf = this.#instance !== undefined && ignoresCancel(this.#instance.snapshot);
     this.#monitor.fail(error);
     this.stop();
-    this.host.report({
+    this.outbox.report({
       kind,
       activation: this.number,
       error: bytes,
@@ -440,16 +452,16 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.recorder?.stop();
     this.#monitor.close(() => {
       try {
-        this.host.tracing.run(undefined, () => instance?.stop());
+        this.#monitor.tracer.outsideMacrostep(() => instance?.stop());
       } catch (error) {
-        this.host.warn(new UncaughtError(error));
+        this.outbox.warn(new UncaughtError(error));
       }
     });
   }
 
   /** Stops the actor because its system closes. An in-memory actor never resumes. */
   shutDown(): void {
-    if (!this.host.isDurable) this.#monitor.noteStopped();
+    if (!this.deployed.isDurable) this.#monitor.noteStopped();
     this.stop();
   }
 
@@ -461,7 +473,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     }
     this.#wasEvicted = true;
     this.#monitor.close(() => instance.release());
-    this.host.successors.noteEvicted(this.#name, instance);
+    this.#successors.noteEvicted(this.#name, instance);
     this.#instance = undefined;
     this.#isOver = true;
   }
@@ -500,18 +512,23 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#monitor.noteArrived(input);
     this.#arrived ??= [];
     if (!this.#isOver) this.#arrived.push(input);
-    this.host.report({ kind: 'arrived', activation: this.number, incarnation: this.incarnation, operation });
+    this.outbox.report({
+      kind: 'arrived',
+      activation: this.number,
+      incarnation: this.incarnation,
+      operation,
+    });
     if (this.#isPaused && operation.kind === 'outcome') this.#reportPause();
   }
 
   failed(error: unknown): void {
     // Defer the failure, because XState is still processing an event.
-    this.host.alarm(0, () => this.#isOver || this.fail('failed', error));
+    this.scheduler.alarm(0, () => this.#isOver || this.fail('failed', error));
   }
 
   listenerAdded(): void {
     if (this.#instance !== undefined) {
-      if (this.checkUnsaved(this.#instance)) this.host.report({ kind: 'pinned', activation: this.number });
+      if (this.checkUnsaved(this.#instance)) this.outbox.report({ kind: 'pinned', activation: this.number });
     } else if (this.#wasEvicted) {
       this.warnOnce('listener', () => new ListenerLostError(this.key.join('/')));
     }
@@ -533,13 +550,13 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #queueJob(input: unknown, { operation, isObserved }: DeliverTask): boolean {
     // The actor would be loaded again immediately.
     if (this.isCancelQueued || this.haltsAfterStart) return false;
-    const { key: actor, acceptedMs, isRepeat, macrostepTrace: trace, host } = this;
-    const start = { actor, input, nowMs: host.timeMs(), acceptedMs, isRepeat, isObserved, trace };
-    const queued = queueJob(start, bytesOf(operation), host);
+    const { key: actor, acceptedMs, isRepeat, macrostepTrace: trace, scheduler } = this;
+    const start = { actor, input, nowMs: scheduler.timeMs(), acceptedMs, isRepeat, isObserved, trace };
+    const queued = this.#queuedJobs.queue(start, bytesOf(operation));
     if (queued === undefined) return false;
     this.#monitor.end(queued.job.name);
     this.stop();
-    host.report({ kind: 'stepped', activation: this.number, state: queued.state });
+    this.outbox.report({ kind: 'stepped', activation: this.number, state: queued.state });
     return true;
   }
 
@@ -567,7 +584,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
    * function that resumes the actor, because a hang in that function is not due to a deploy.
    */
   #adapt(load: Load): (() => void) | undefined {
-    const loaded = prepareLoad(load, this.entry?.machine, this.#snapshots, this.host.data);
+    const loaded = prepareLoad(load, this.entry?.machine, this.#snapshots, this.deployed.data);
     if ('error' in loaded) {
       this.#refuseLoad(loaded.error);
       return undefined;
@@ -592,11 +609,11 @@ export class Activation extends InstanceServices implements InstanceOptions {
       this.#instance = this.#monitor.tracer.inMacrostep(
         () => new Instance(this, { saved, reservations, senders, settled }),
       );
-      this.host.successors.noteLoaded(this.#name, this.#instance);
+      this.#successors.noteLoaded(this.#name, this.#instance);
       for (const type of lostDelays) this.warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
-      for (const type of endedDelays) this.host.warn(new RepetitionEndedError(this.key.join('/'), type));
+      for (const type of endedDelays) this.outbox.warn(new RepetitionEndedError(this.key.join('/'), type));
       if (isChanged && this.#instance.snapshot.status === 'active')
-        releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.host);
+        releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.outgoing);
     } catch (cause) {
       this.#reportUnreadable(stored, cause);
       return;
@@ -615,7 +632,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     const claims = this.#isPaused ? instance.runningClaims : instance.claims;
     const mayUnload = !instance.hasUnfinishedPromises && !this.#snapshots.hasLosses && !instance.unsaved;
     const hasObstacle = instance.attempts?.obstacle !== undefined;
-    this.host.report({ kind, activation: this.number, claims, mayUnload, hasObstacle });
+    this.outbox.report({ kind, activation: this.number, claims, mayUnload, hasObstacle });
   }
 
   #reportUnreadable(stored: Pick<StoredSnapshot, 'snapshot' | 'version'>, cause: unknown): void {
@@ -632,10 +649,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #refuseLoad(error: SynodError): void {
     this.#monitor.fail(error);
     this.stop();
-    this.host.report({
+    this.outbox.report({
       kind: 'unreadable',
       activation: this.number,
-      error: this.host.data.packThrown(error),
+      error: this.deployed.data.packThrown(error),
     });
   }
 
@@ -657,7 +674,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#handledError = instance.takeHandledError();
     if (kind === 'stepped' && this.#mayJoin(instance)) {
       const { value } = instance.snapshot;
-      if (this.unsavedMacrosteps === undefined) this.host.saveLater(this, this.#joined.waitMs);
+      if (this.unsavedMacrosteps === undefined) this.scheduler.saveLater(this, this.#joined.waitMs);
       this.#joined.unsaved.push({
         kind: 'joined',
         activation: this.number,
@@ -711,12 +728,12 @@ export class Activation extends InstanceServices implements InstanceOptions {
     let state: State;
     let joined: readonly Report[];
     try {
-      const startMs = this.host.clock.now();
+      const startMs = this.scheduler.clock.now();
       const saved = this.#monitor.tracer.save(instance.save());
       const isPinned = this.checkUnsaved(instance) || !instance.isIdle;
       const type = load !== undefined && this.#isChangedBy(load, saved) ? LOADED : this.#eventType;
       state = this.#packer.pack(instance, saved, type, hasChanged, isPinned);
-      joined = this.#joined.noteSave(saved, this.host.clock.now() - startMs);
+      joined = this.#joined.noteSave(saved, this.scheduler.clock.now() - startMs);
     } catch (cause) {
       fail(cause);
       return;
@@ -732,10 +749,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
-    for (const report of joined) this.host.report(report);
+    for (const report of joined) this.outbox.report(report);
     const emitted = this.recorder?.takeOfMacrostep();
-    if (emitted !== undefined) this.host.report({ kind: 'emitted', activation: this.number, ...emitted });
-    this.host.report({ kind, activation: this.number, state });
+    if (emitted !== undefined) this.outbox.report({ kind: 'emitted', activation: this.number, ...emitted });
+    this.outbox.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();
   }
 

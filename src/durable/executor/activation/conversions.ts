@@ -33,9 +33,9 @@ const TYPE_LENGTH_MAX = 1000;
  */
 export function deliveryOf(
   operation: MachineOperation,
-  host: Outgoing & { readonly data: UserData },
+  outgoing: Outgoing & { readonly data: UserData },
 ): Delivery {
-  const { data } = host;
+  const { data } = outgoing;
   if (operation.kind === 'start') return { input: data.unpack(operation.data) };
   const { path } = operation;
   if (operation.kind === 'timer') return { path, timer: operation.timer };
@@ -46,7 +46,7 @@ export function deliveryOf(
   // An older mailbox may hold this event from a caller or another actor.
   if (isStopEvent(event) && !isInput(operation)) return { path, timer: NO_TIMER };
   if (operation.kind === 'ask' && operation.requester !== undefined) {
-    const replyTo = new RemoteActor(...keyOf(operation), operation.requester.path, host);
+    const replyTo = new RemoteActor(...keyOf(operation), operation.requester.path, outgoing);
     // A codec may have frozen the event.
     event = Object.assign(Object.isExtensible(event) ? event : { ...event }, { [REPLY_TO]: replyTo });
   }
@@ -82,17 +82,17 @@ export function operationOfInput(
   return { kind, machine, id, data: bytes, path, parties: { sender, receiver } };
 }
 
-interface Sender {
-  readonly data: UserData;
-  warn(warning: SynodError): void;
-}
-
 /**
  * Converts an event that a machine has sent to a report for the shard.
  * @throws Error if the input of a start or the event of a request cannot be stored.
  */
-export function reportOfSent(sender: Sender, to: ActorKey, event: EventObject, path: ChildPath): SentReport {
-  const { data } = sender;
+export function reportOfSent(
+  to: ActorKey,
+  event: EventObject,
+  path: ChildPath,
+  data: UserData,
+  warn: (warning: SynodError) => void,
+): SentReport {
   const [machine, id] = to;
   const report = (kind: SentReport['kind'], packed: Uint8Array): SentReport => ({
     kind,
@@ -105,7 +105,7 @@ export function reportOfSent(sender: Sender, to: ActorKey, event: EventObject, p
   } catch (cause) {
     const problem = `cannot be sent (${describeThrown(cause)})`;
     const error = isSynodError(cause) ? cause : new DataLossError(to.join('/'), 'an event', problem);
-    sender.warn(error);
+    warn(error);
     if (!isInvocationPath(path))
       return report('unsent', data.tryPack({ type: event.type.slice(0, TYPE_LENGTH_MAX) })!);
     // The invocation would otherwise wait forever for this reply.

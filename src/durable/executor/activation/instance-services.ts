@@ -5,13 +5,13 @@ import { logicOf } from '../../../../actors/xstate/actors.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { UserData } from '../../data/user-data.ts';
 import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../logic/errors.ts';
-import type { Outgoing } from '../../logic/remote-actor.ts';
 import { REPLY_TO } from '../../logic/responses.ts';
 import type { FailedAttempt, LimitedAttempt } from '../../logic/retry/attempt-host.ts';
 import { UncheckedDeployError } from '../../logic/steps/errors.ts';
 import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
+import type { CallerLink } from '../caller/caller-link.ts';
 import { checkSpawnedCopy } from '../definitions/check-copies.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { AttemptStarts } from '../instance/attempt-starts.ts';
@@ -21,7 +21,10 @@ import type { InstanceFunctions } from '../instance/instance-functions.ts';
 import type { Interception } from '../instance/interception.ts';
 import type { DeclaredQueues } from '../module/declared-queues.ts';
 import { Namesakes } from '../module/namesakes.ts';
-import type { ActivationHost, MachineEntry } from './activation-host.ts';
+import type { ActivationScheduler } from './activation-scheduler.ts';
+import type { DeployedCode, MachineEntry } from './deployed-code.ts';
+import type { Outbox } from './outbox.ts';
+import type { OutgoingEvents } from './outgoing-events.ts';
 
 /** Describes the load or the entry of the mailbox that has caused the current macrostep. */
 interface MacrostepCause {
@@ -33,12 +36,26 @@ interface MacrostepCause {
   readonly acceptedMs: number | undefined;
 }
 
+export interface InstanceServicesOptions {
+  readonly deployed: DeployedCode;
+  readonly outbox: Outbox;
+  readonly outgoing: OutgoingEvents;
+  readonly scheduler: ActivationScheduler;
+  readonly interception: Interception | undefined;
+  readonly caller: Pick<CallerLink, 'reportAttempt'> | undefined;
+}
+
 /** What the instance of an activation may ask of its executor and its shard: settings, permissions and warnings. */
 export class InstanceServices {
   readonly number: number;
   readonly key: ActorKey;
   readonly incarnation: string;
-  protected readonly host: ActivationHost;
+  readonly outgoing: OutgoingEvents;
+  readonly interception: Interception | undefined;
+  protected readonly deployed: DeployedCode;
+  protected readonly outbox: Outbox;
+  protected readonly scheduler: ActivationScheduler;
+  readonly #caller: InstanceServicesOptions['caller'];
   protected readonly entry: MachineEntry | undefined;
   /** Set if an operator's retry has loaded the actor. */
   retry: Load['retry'];
@@ -62,22 +79,27 @@ export class InstanceServices {
   protected isAdapting = false;
   protected isFull = false;
 
-  constructor(number: number, load: Load, host: ActivationHost) {
+  constructor(number: number, load: Load, options: InstanceServicesOptions) {
     const { key, incarnation } = load;
+    this.deployed = options.deployed;
+    this.outbox = options.outbox;
+    this.outgoing = options.outgoing;
+    this.scheduler = options.scheduler;
+    this.interception = options.interception;
+    this.#caller = options.caller;
     this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
     this.#refusal = load.refusal;
     this.#isCancelQueued = load.isCancelQueued === true;
     if (load.retry !== undefined || load.snapshot === undefined) this.holdForCancel();
     this.haltsAfterStart = load.haltsAfterStart === true;
     this.unstarted = load.unstarted && new Set(load.unstarted);
-    this.usedStarts = load.starts && new AttemptStarts(key, number, host, load.starts);
+    this.usedStarts = load.starts && new AttemptStarts(key, number, this.outbox, load.starts);
     this.remote = load.remote;
     this.cause = { isResult: false, isRepeat: true, acceptedMs: load.sinceMs };
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
-    this.host = host;
-    this.entry = host.machineNamed(machineOf(key));
+    this.entry = this.deployed.machineNamed(machineOf(key));
   }
 
   get isRepeat(): boolean {
@@ -105,44 +127,36 @@ export class InstanceServices {
   }
 
   get logic(): LogicLocator {
-    return this.host.logic;
-  }
-
-  get outgoing(): Outgoing {
-    return this.host;
-  }
-
-  get interception(): Interception | undefined {
-    return this.host.interception;
+    return this.deployed.logic;
   }
 
   get alarm(): Alarm {
-    return this.host.alarm;
+    return this.scheduler.alarm;
   }
 
   get timeMs(): () => number {
-    return this.host.timeMs;
+    return this.scheduler.timeMs;
   }
 
   hasMachine(name: string): boolean {
-    return this.host.code.machines.has(name);
+    return this.deployed.code.machines.has(name);
   }
 
   exportNameOf(machine: AnyStateMachine): string | undefined {
-    return this.host.versions.nameOf(machine);
+    return this.deployed.versions.nameOf(machine);
   }
 
   get queues(): DeclaredQueues {
-    return this.host.code.queues;
+    return this.deployed.code.queues;
   }
 
   compareLimits(request: LimitedAttempt): void {
     const warning = Namesakes.of(this.queues).compare(request);
-    if (warning !== undefined) this.host.warn(warning);
+    if (warning !== undefined) this.outbox.warn(warning);
   }
 
   get holdsAttempts(): boolean {
-    return this.haltsAfterStart || this.cancelHold !== undefined || this.host.holdsAttempts(this.number);
+    return this.haltsAfterStart || this.cancelHold !== undefined || this.scheduler.holdsAttempts(this.number);
   }
 
   holdForCancel(): void {
@@ -150,29 +164,29 @@ export class InstanceServices {
   }
 
   get starts(): AttemptStarts {
-    this.usedStarts ??= new AttemptStarts(this.key, this.number, this.host);
+    this.usedStarts ??= new AttemptStarts(this.key, this.number, this.outbox);
     return this.usedStarts;
   }
 
   attemptFailed(error: unknown, attempt: FailedAttempt): void {
-    this.host.caller?.reportAttempt(this.key, error, attempt);
+    this.#caller?.reportAttempt(this.key, error, attempt);
   }
 
   get data(): UserData {
-    return this.host.data;
+    return this.deployed.data;
   }
 
   get services(): unknown {
-    return this.host.code.services;
+    return this.deployed.code.services;
   }
 
   get strictDeploys(): boolean {
-    return this.host.code.strictDeploys === true;
+    return this.deployed.code.strictDeploys === true;
   }
 
   beginAdapting(): Error | undefined {
     if (this.#refusal !== undefined) return new RefusedLoadError(this.#refusal);
-    if (!this.isAdapting) this.host.report({ kind: 'adapting', activation: this.number });
+    if (!this.isAdapting) this.outbox.report({ kind: 'adapting', activation: this.number });
     this.isAdapting = true;
     return undefined;
   }
@@ -180,7 +194,7 @@ export class InstanceServices {
   deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
     // The shard rejects the call, or else records the dead letter. A request is rejected by its response.
     if (reason === 'full' && path.length === 0 && !(REPLY_TO in event)) this.isFull = true;
-    else this.host.dropped(this.key, path, event, reason);
+    else this.outgoing.dropped(this.key, path, event, reason);
   }
 
   logged(values: readonly unknown[]): void {
@@ -200,13 +214,13 @@ export class InstanceServices {
     const { checkedChildren } = this.entry!;
     if (!isMachine(logic) || checkedChildren.has(logic)) return;
     checkedChildren.add(logic);
-    const warning = checkSpawnedCopy(this.host.code, machineOf(this.key), logic);
+    const warning = checkSpawnedCopy(this.deployed.code, machineOf(this.key), logic);
     if (warning !== undefined) this.warnOnce(warning.message, () => warning);
   }
 
   /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */
   protected checkUnsaved({ unsaved }: Instance): boolean {
-    if (unsaved === undefined || !this.host.isDurable) return false;
+    if (unsaved === undefined || !this.deployed.isDurable) return false;
     const { kind, name } = unsaved;
     this.warnOnce(kind, () =>
       kind === 'listener' ? new ListenerLostError(name) : new ChildLostError(name, kind),
@@ -216,7 +230,7 @@ export class InstanceServices {
 
   warnOnce(topic: string, warning: () => SynodError): void {
     const { warned } = this.entry!;
-    if (!warned.has(topic)) this.host.warn(warning());
+    if (!warned.has(topic)) this.outbox.warn(warning());
     warned.add(topic);
   }
 }

@@ -14,7 +14,8 @@ import { ActivationInspector } from './activation-inspector.ts';
 import { ActivationTracer } from './activation-tracer.ts';
 import type { ExecutorTracing } from './tracing/executor-tracing.ts';
 
-export interface MonitorHost {
+/** The metrics, traces and inspectors of an executor, and the clocks for their measurements. */
+export interface Monitoring {
   readonly clock: Pick<Clock, 'now'>;
   readonly timeMs: () => number;
   readonly totals: Totals;
@@ -34,7 +35,7 @@ export class ActivationMonitor {
   readonly tracer: ActivationTracer;
   readonly #subject: Subject;
   readonly #machine: string;
-  readonly #host: MonitorHost;
+  readonly #monitoring: Monitoring;
   /** Undefined until the system has an observer. */
   #inspector: ActivationInspector | undefined;
   /** When the current macrostep began or resumed. Undefined between macrosteps. */
@@ -43,11 +44,11 @@ export class ActivationMonitor {
   #spentMs = 0;
   #isClosed = false;
 
-  constructor(subject: Subject, host: MonitorHost) {
+  constructor(subject: Subject, monitoring: Monitoring) {
     this.#subject = subject;
     [this.#machine] = subject.key;
-    this.#host = host;
-    this.tracer = new ActivationTracer(subject.key, host.tracing);
+    this.#monitoring = monitoring;
+    this.tracer = new ActivationTracer(subject.key, monitoring.tracing);
     this.#attachInspector();
   }
 
@@ -58,7 +59,7 @@ export class ActivationMonitor {
 
   /** Reports the actor's current state to an observer that has just attached. */
   announce(): void {
-    if (!this.#attachInspector() && this.#host.inspection?.isOn) this.#inspector?.announce();
+    if (!this.#attachInspector() && this.#monitoring.inspection?.isOn) this.#inspector?.announce();
   }
 
   /** Begins the macrostep with which a saved actor resumes. It has a span only if it is a retry. */
@@ -73,7 +74,11 @@ export class ActivationMonitor {
     this.#attachInspector();
     const dueMs = 'timer' in delivery ? instance?.dueMsOf(delivery.timer) : undefined;
     if (dueMs !== undefined)
-      this.#host.totals.observe('lateness', this.#machine, Math.max(0, this.#host.timeMs() - dueMs));
+      this.#monitoring.totals.observe(
+        'lateness',
+        this.#machine,
+        Math.max(0, this.#monitoring.timeMs() - dueMs),
+      );
     this.#spentMs = 0;
     this.resume();
     if ('input' in delivery) {
@@ -85,11 +90,11 @@ export class ActivationMonitor {
   }
 
   suspend(): void {
-    this.#spentMs = this.#host.clock.now() - this.#sinceMs!;
+    this.#spentMs = this.#monitoring.clock.now() - this.#sinceMs!;
   }
 
   resume(): void {
-    this.#sinceMs = this.#host.clock.now();
+    this.#sinceMs = this.#monitoring.clock.now();
   }
 
   /** Discards a macrostep whose event had no receiver. */
@@ -117,7 +122,7 @@ export class ActivationMonitor {
 
   noteArrived(input: Input): void {
     if ('event' in input && input.event.type === ATTEMPT_ENDED && !isLastResult(input.event))
-      this.#host.totals.increment('attempt', this.#machine);
+      this.#monitoring.totals.increment('attempt', this.#machine);
   }
 
   /** Calls `leave`, which takes the actor out of memory. Inspectors must not see that as the end of the actor. */
@@ -130,17 +135,17 @@ export class ActivationMonitor {
 
   #measure(): void {
     if (this.#sinceMs === undefined) return;
-    this.#host.totals.observe(
+    this.#monitoring.totals.observe(
       'processing',
       this.#machine,
-      this.#spentMs + this.#host.clock.now() - this.#sinceMs,
+      this.#spentMs + this.#monitoring.clock.now() - this.#sinceMs,
     );
     this.#sinceMs = undefined;
   }
 
   /** Starts reporting to the system's observers, if there are any. Returns whether this call has started it. */
   #attachInspector(): boolean {
-    const { inspection } = this.#host;
+    const { inspection } = this.#monitoring;
     if (this.#inspector !== undefined || !inspection?.isOn || this.#isClosed) return false;
     const identity = inspectedActorOf(this.#subject.key, this.#subject.incarnation);
     this.#inspector = new ActivationInspector(inspection, identity, () => this.#subject.instance);

@@ -65,6 +65,11 @@ export class ActivationTracer {
     return this.#tracing.run(this.#macrostep, code);
   }
 
+  /** Runs code that belongs to no span. */
+  outsideMacrostep<Result>(code: () => Result): Result {
+    return this.#tracing.run(undefined, code);
+  }
+
   endMacrostep(value: StateValue): void {
     this.#macrostep
       ?.setAttribute('synod.state', typeof value === 'string' ? value : JSON.stringify(value))

@@ -1,8 +1,9 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
 import { Subscriptions } from '../../../../../src/durable/client/subscriptions.ts';
-import type { Executor } from '../../../../../src/durable/executor/executor.ts';
+import type { Outbox } from '../../../../../src/durable/executor/activation/outbox.ts';
+import type { OutgoingEvents } from '../../../../../src/durable/executor/activation/outgoing-events.ts';
 import type { InstanceGate } from '../../../../../src/durable/executor/instance/instance-gate.ts';
-import { invocationPath, namesOf } from '../../../../../src/durable/messages/addresses.ts';
+import { invocationPath } from '../../../../../src/durable/messages/addresses.ts';
 import { UPDATE } from '../../../../../src/durable/messages/client-messages.ts';
 import { ActorReference } from '../../../../../src/durable/references/actor-reference.ts';
 import type { Sessions } from '../../../../../src/durable/shard/delivery/sessions.ts';
@@ -118,10 +119,11 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
     what: 'a request is sent twice',
     invariants: ['A request gets its own reply'],
     async plant() {
-      const { prototype } = (await importExecutorModule('executor')).Executor as typeof Executor;
+      const { prototype } = (await importExecutorModule('activation/outgoing-events'))
+        .OutgoingEvents as typeof OutgoingEvents;
       const { sent } = prototype;
       return patch(prototype, {
-        sent(this: Executor, to, event, path) {
+        sent(this: OutgoingEvents, to, event, path) {
           if (event.type === 'synod.request') sent.call(this, to, event, path);
           sent.call(this, to, event, path);
         },
@@ -132,20 +134,12 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
     what: 'a start is not rolled back with its transition',
     invariants: ['Actors are started exactly once'],
     async plant() {
-      const { prototype } = (await importExecutorModule('executor')).Executor as typeof Executor;
-      const { sent } = prototype;
+      const { prototype } = (await importExecutorModule('activation/outbox')).Outbox as typeof Outbox;
+      const { addSent } = prototype;
       return patch(prototype, {
-        sent(this: Executor, to, event, path) {
-          if (event.type !== 'synod.start') sent.call(this, to, event, path);
-          else
-            this.report({
-              kind: 'sent',
-              operation: {
-                kind: 'start',
-                ...namesOf(to),
-                data: this.data.tryPack(Reflect.get(event, 'input'))!,
-              },
-            });
+        addSent(this: Outbox, report) {
+          if (report.operation.kind === 'start') this.report(report);
+          else addSent.call(this, report);
         },
       });
     },

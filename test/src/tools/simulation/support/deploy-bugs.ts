@@ -1,5 +1,6 @@
+import { UserData } from '../../../../../src/durable/data/user-data.ts';
+import type { Outbox } from '../../../../../src/durable/executor/activation/outbox.ts';
 import type { DeployedVersions } from '../../../../../src/durable/executor/definitions/deployed-versions.ts';
-import type { Executor } from '../../../../../src/durable/executor/executor.ts';
 import type { Plan } from '../../../../../src/durable/executor/reconcile/plan.ts';
 import type { Runner } from '../../../../../src/durable/shard/lifecycle/runner.ts';
 import { CHANGED_DELAY_MS, CONFIG } from '../../../../../src/protocols/durable/deploys/member-machine.ts';
@@ -72,17 +73,18 @@ export const DEPLOY_BUGS: readonly ActorBug[] = [
     invariants: ['The config stays in its process'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<Executor>('executor/executor', 'Executor');
+      const prototype = await prototypeOf<Outbox>('executor/activation/outbox', 'Outbox');
+      const data = new UserData({ codecs: undefined, outgoing: { sent() {} }, warn() {} });
       const { report } = prototype;
       return patch(prototype, {
-        report(this: Executor, original) {
+        report(this: Outbox, original) {
           const isUnreadable = original.kind === 'unreadable';
           report.call(
             this,
             isUnreadable
               ? {
                   ...original,
-                  error: this.data.packThrown(
+                  error: data.packThrown(
                     Object.assign(new Error(CONFIG.token), { code: 'SYNOD_ACTOR_UNREADABLE' }),
                   ),
                 }
