@@ -3,7 +3,7 @@ import { machineOf } from '../../messages/addresses.ts';
 import type { LoanOffer } from '../../messages/attempts/loans.ts';
 import { LOAD } from '../../messages/executor-frames.ts';
 import type { Lending } from '../backend.ts';
-import type { LentPermit } from '../limiter/limiter.ts';
+import type { LentPermit } from '../limiter/loans.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
 import type { Transaction } from '../storage/transaction.ts';

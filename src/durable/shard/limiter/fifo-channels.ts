@@ -40,6 +40,9 @@ interface ChannelListener {
 /**
  * Delivers notes between the runs of two shards exactly once and in order. A channel is silent once its notes are
  * acknowledged, however long its waiters wait, because a shard that has had channels reconnects when it restarts.
+ *
+ * Each run has a higher epoch, which invalidates the messages of earlier runs. The epoch is stored on first use, so a
+ * system without limits stores nothing.
  */
 export class FifoChannels {
   /** Whether an earlier run of this shard may have had channels. An in-memory shard cannot know. */

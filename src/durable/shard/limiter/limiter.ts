@@ -6,25 +6,23 @@ import { bucketOf, isBucket } from '../../data/queues/queue-buckets.ts';
 import type { Writes } from '../../data/records.ts';
 import { LimitReplacedError } from '../../logic/errors.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
-import type { Decline } from '../../messages/attempts/remote-attempts.ts';
 import { type Claim, childOfAttempt, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { PackedDescription } from '../../messages/inquiries.ts';
 import type { Demand, FifoNotes } from '../../messages/limiter-messages.ts';
-import { labelOfSemaphore } from '../../messages/migrations/semaphore-names.ts';
 import type { QueueList, RankedQueues } from '../../messages/queues.ts';
 import type { RankOf } from '../executors/ranks.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { Census } from './census.ts';
 import { FifoClient } from './fifo-client.ts';
+import { type LentPermit, Loans } from './loans.ts';
 import {
   changeState,
-  isDeclinedAs,
   isSent,
+  isUnloading,
   isUnsent,
   isWaiting,
   keptPermitOf,
   type OnGranted,
-  type Permit,
   type PermitRequest,
   processOf,
   WAITING,
@@ -32,6 +30,7 @@ import {
 import type { ProtocolOptions } from './protocol.ts';
 import { QueueRecords, type QueueRecordsOptions } from './queue-records.ts';
 import { RateRecords } from './rate-records.ts';
+import { type HeldPermit, heldPermitOf, type RemotePermit, RemotePermits } from './remote-permits.ts';
 import type { RoutesOptions } from './routes.ts';
 import { isSameRoute, Routes } from './routes.ts';
 import {
@@ -55,25 +54,6 @@ interface Claimant {
   /** For a job that has never been loaded, the declarations of the code that has queued it. */
   queuedUnder?: RankedQueues | undefined;
   cancelAlarm?: Cancel;
-}
-
-/** The permit of a remote attempt, as it is stored. */
-export type HeldPermit = Pick<PermitRequest, 'semaphore' | 'limits' | 'sinceMs' | 'label' | 'process'> &
-  Pick<Permit, 'grantedMs'>;
-
-/** Controls the permit of a remote attempt. */
-export interface RemotePermit {
-  /** Records that the code has started, or may have. */
-  noteStarted(): void;
-  /** Records that it never will. */
-  noteDeclined(reason: Decline): void;
-  release(): void;
-}
-
-/** The permit of a job that is lent. */
-export interface LentPermit extends RemotePermit, Pick<PermitRequest, 'attemptId' | 'mayHaveRun'> {
-  readonly hasRate: boolean;
-  readonly held: HeldPermit;
 }
 
 /** What a new request takes over from a claim, from the journal or from its predecessor. */
@@ -102,22 +82,9 @@ interface LimiterOptions
  * Enforces limits, whether they are declared as queues or inline. Each key of a limit has one semaphore for the whole
  * system, and an attempt runs only while it holds a permit of that semaphore.
  *
- * Executors report the attempts that need a permit as claims. This class turns each claim into a request to the
- * semaphore's coordinator, which is the shard that its name hashes to, and passes the permit to the executor.
- * `FifoClient` sends each request over `FifoChannels` to `FifoCoordinator`, which serves the waiters in order.
- * `RateRecords` stores the sliding window of each rate.
- *
- * No message cancels a request. Each state that an executor reports lists all claims of the actor, and {@link update}
- * releases the requests whose claims are gone, whether their steps have finished or were cancelled.
- *
- * When the shard is about to move, its waiting requests become placeholders, which keep their places but get no permit.
- * An attempt that keeps running in the old process is remote, and the next run of the shard {@link adopt}s its permit.
- * The permit of a job may be for another process, to which the shard then {@link lend}s the attempt.
- *
- * Only the permits of remote attempts are stored, so none can leak in a crash. Instead, an actor with claims is stored as
- * overdue since it began to wait, and a job under the bucket of its queue. The next run of the shard makes its requests again from a `StoredWaiter`, or else
- * loads the actor, which then reports its claims. Each run has a higher epoch, which invalidates the messages of earlier
- * runs. The epoch is stored on first use, so a system without limits stores nothing.
+ * A claim is an executor's report that an attempt needs a permit. This class turns each claim into a request, which
+ * {@link FifoClient} sends to the shard that coordinates the semaphore, and passes the permit to the executor.
+ * {@link Loans} and {@link RemotePermits} handle the attempts that run outside the shard's executors.
  */
 export class Limiter {
   readonly queues: QueueRecords;
@@ -127,14 +94,10 @@ export class Limiter {
   readonly #rates: RateRecords;
   readonly #routes: Routes;
   readonly #stored: StoredWaiters;
+  readonly #remote: RemotePermits;
+  readonly #loans: Loans;
   readonly #writes: JournalWrite[] = [];
   readonly #claimants = new Map<string, Claimant>();
-  /** The permits of remote attempts, by actor. */
-  readonly #adopted = new Map<string, Set<PermitRequest>>();
-  /** The requests of loaded jobs that have a permit for another process. */
-  readonly #toLend = new Set<PermitRequest>();
-  /** The requests of loans, until the load with which each has begun is complete. */
-  readonly #loadingLoans = new WeakSet<PermitRequest>();
   readonly #warnings: TopicWarnings;
   readonly #replacedNames = new Set<string>();
   #routeChanges = 0;
@@ -163,6 +126,8 @@ export class Limiter {
       permitsOf: (queue, process) => this.#fifo.permitsOf(queue, process),
     });
     this.#stored = new StoredWaiters(shared);
+    this.#remote = new RemotePermits(this.#fifo, (request) => this.#release(request));
+    this.#loans = new Loans(this.#remote, this.census);
     if (options.origin !== 0) this.#fifo.noteUnlisted([]);
     if (options.lending !== undefined)
       options.lending.onChange = () => this.#fifo.isInUse && options.clock.requestTurn();
@@ -230,10 +195,7 @@ export class Limiter {
   /** Returns the ids of an actor's attempts that are waiting for a permit, and of those that have had one. */
   attemptsOf(key: ActorKey): Pick<PackedDescription, 'waiting' | 'running'> {
     const name = uniqueName(key);
-    const requests = [
-      ...(this.#claimants.get(name)?.requests ?? []),
-      ...(this.#adopted.get(name)?.values() ?? []),
-    ];
+    const requests = [...(this.#claimants.get(name)?.requests ?? []), ...this.#remote.requestsOf(name)];
     if (requests.length === 0) return {};
     return {
       waiting: requests.filter(isWaiting).map(({ attemptId }) => attemptId),
@@ -263,7 +225,7 @@ export class Limiter {
   }
 
   isHeldBy({ name }: ManagedActor): boolean {
-    return this.#adopted.has(name) || this.#claimants.get(name)?.requests.every(isWaiting) === false;
+    return this.#remote.has(name) || this.#claimants.get(name)?.requests.every(isWaiting) === false;
   }
 
   permitOf({ name }: ManagedActor, attemptId: string): HeldPermit | undefined {
@@ -272,48 +234,26 @@ export class Limiter {
   }
 
   /** Takes over the permit of a remote attempt, which an earlier run has started. Call it before the first {@link grant}. */
-  adopt(key: ActorKey, attemptId: string, { grantedMs, ...held }: HeldPermit): RemotePermit {
-    const request: PermitRequest = {
-      ...held,
-      key,
-      attemptId,
-      label: held.label ?? labelOfSemaphore(held.semaphore),
-      mayHaveRun: true,
-      state: { kind: 'sent', permit: { grantedMs, hasRate: false } },
-    };
-    this.#fifo.acquire(request);
-    return this.#keep(request);
+  adopt(key: ActorKey, attemptId: string, held: HeldPermit): RemotePermit {
+    return this.#remote.adopt(key, attemptId, held);
   }
 
-  /**
-   * Passes the permit of a job that is about to be loaded to its remote attempt, if that permit is for another process.
-   * @param needsLoad Whether only a load can show that the attempt may start. The loan then begins with a second one.
-   */
+  /** Lends the attempt of a job that is about to be loaded, if its permit is for another process. See {@link Loans.begin}. */
   lend({ name }: ManagedActor, needsLoad: boolean): LentPermit | undefined {
     this.#followRoutes();
     // A job has no other request.
     const [request] = this.#claimants.get(name)?.requests ?? [];
     if (request === undefined) return undefined;
-    const permit = keptPermitOf(request);
-    if (permit?.borrower === undefined) return undefined;
-    if (needsLoad && request.state.kind !== 'unloading') return undefined;
-    this.#claimants.delete(name);
-    this.census.observe('queueWait', request, request.sinceMs);
-    changeState(request, { kind: 'sent', permit });
-    this.#loadingLoans.add(request);
-    const { attemptId, mayHaveRun } = request;
-    return {
-      ...this.#keep(request),
-      held: heldPermitOf(request),
-      attemptId,
-      hasRate: permit.hasRate,
-      mayHaveRun,
-    };
+    const lent = this.#loans.begin(request, needsLoad);
+    if (lent !== undefined) this.#claimants.delete(name);
+    return lent;
   }
 
   /**
-   * Makes a request for each new claim of an actor, and releases each request that the actor no longer claims.
-   * @returns The due time to store. An actor with claims is overdue, so that the next run of the shard finds it.
+   * Makes a request for each new claim of an actor, and releases each request that the actor no longer claims. No message
+   * cancels a request: each reported state lists all claims, so a claim disappears when its step finishes or is cancelled.
+   * @returns The due time to store. An actor with claims is stored as overdue since it began to wait, and a job under the
+   * bucket of its queue, so that the next run of the shard finds it and makes its requests again.
    */
   update(
     actor: ManagedActor,
@@ -339,7 +279,7 @@ export class Limiter {
       added.delete(request.attemptId);
       return true;
     });
-    const loan = this.#takeLoadedLoan(actor);
+    const loan = this.#loans.completeLoad(actor.name);
     if (loan !== undefined && dueMs === ALWAYS_DUE) {
       // The loan may not be stored yet. If it never is, the next run must find the job in its place.
       actor.claimsNote = claimsNoteOf({ requests: [loan], timerMs: undefined });
@@ -353,7 +293,7 @@ export class Limiter {
       // If the snapshot lacks the exact place, only the stored waiter has it.
       const stored = isStored ? earlier.find(({ attemptId }) => attemptId === claim.attemptId) : undefined;
       const { sinceMs } = stored ?? claim;
-      const unfit = unfitAfter(this.#adoptedOf(actor.name, claim.attemptId));
+      const unfit = this.#loans.unfitFor(actor.name, claim.attemptId);
       const requested = { ...requestedBy(claim), sinceMs, mayBeJob: claim.isJob === true, unfit };
       requests.push(this.#acquire(actor.key, requested, claim.mayHaveRun === true));
     }
@@ -369,10 +309,6 @@ export class Limiter {
     if (limits.queue !== undefined || this.#replacedNames.size >= REPLACED_NAMES_MAX) return;
     this.#replacedNames.add(name);
     this.#warnings.warnOnce(`replaced limit ${name}`, () => new LimitReplacedError(name));
-  }
-
-  #takeLoadedLoan({ name }: ManagedActor): PermitRequest | undefined {
-    return [...(this.#adopted.get(name) ?? [])].find((request) => this.#loadingLoans.delete(request));
   }
 
   #overdueMsOf(actor: ManagedActor, dueMs: number | undefined): number {
@@ -408,7 +344,7 @@ export class Limiter {
       if (isSent(request)) this.#fifo.noteStarted(request);
       return state === 'evicted' && request.state.kind !== 'released';
     });
-    if (!kept.every((request) => isWaiting(request) || request.state.kind === 'unloading'))
+    if (!kept.every((request) => isWaiting(request) || isUnloading(request)))
       this.#claimants.get(actor.name)!.requests = kept.map((request) => this.#requeue(request));
   }
 
@@ -442,47 +378,12 @@ export class Limiter {
     };
     fifo.advance(granted);
     if (fifo.hasAllWaiters) this.#checkStored(actors);
-    for (const request of this.#toLend) {
-      if (request.state.kind === 'granted') this.#reload(request, request.state.permit, actors);
-      if (request.state.kind !== 'granted') this.#toLend.delete(request);
-    }
-  }
-
-  /** A loan begins only with a load, so that no report of an earlier activation can contradict it. */
-  #reload(request: PermitRequest, permit: Permit, actors: EvictedActors): void {
-    changeState(request, { kind: 'unloading', permit });
-    actors.reload(request.key);
-    if (request.state.kind === 'unloading') changeState(request, { kind: 'granted', permit });
-  }
-
-  #adoptedOf(name: string, attemptId: string): PermitRequest | undefined {
-    return [...(this.#adopted.get(name) ?? [])].findLast((request) => request.attemptId === attemptId);
-  }
-
-  /** Keeps a permit for a remote attempt, whatever its actor claims. */
-  #keep(request: PermitRequest): RemotePermit {
-    const name = uniqueName(request.key);
-    const permits = this.#adopted.get(name) ?? new Set();
-    this.#adopted.set(name, permits.add(request));
-    return {
-      noteStarted: () => this.#fifo.noteStarted(request),
-      noteDeclined: (reason) => {
-        const { state } = request;
-        if (state.kind === 'sent' || state.kind === 'declined')
-          changeState(request, { kind: 'declined', permit: state.permit, reason });
-      },
-      release: () => {
-        if (isSent(request)) this.#fifo.noteStarted(request);
-        this.#release(request);
-        permits.delete(request);
-        if (permits.size === 0) this.#adopted.delete(name);
-      },
-    };
+    this.#loans.reloadJobs(actors);
   }
 
   *#requests(): IterableIterator<PermitRequest> {
     for (const { requests } of this.#claimants.values()) yield* requests;
-    for (const requests of this.#adopted.values()) yield* requests.values();
+    yield* this.#remote.requests();
   }
 
   /** Loads the waiters whose inline limits may have changed, and those of removed queues, which their code may still name. */
@@ -531,7 +432,9 @@ export class Limiter {
       actors.wake(key);
       return;
     }
-    const unheld = waiter.requests.filter(({ attemptId }) => this.#adoptedOf(name, attemptId) === undefined);
+    const unheld = waiter.requests.filter(
+      ({ attemptId }) => this.#remote.latestOf(name, attemptId) === undefined,
+    );
     // An actor with a remote attempt is loaded anyway.
     if (unheld.length === 0) return;
     // The earlier run may have granted a permit without storing that, so each attempt may have run, even after a clean move.
@@ -576,7 +479,7 @@ export class Limiter {
     const permit = keptPermitOf(request);
     if (permit === undefined) return;
     if (permit.borrower !== undefined) {
-      this.#toLend.add(request);
+      this.#loans.scheduleReload(request);
       return;
     }
     changeState(request, { kind: 'sent', permit });
@@ -617,25 +520,6 @@ export class Limiter {
     this.#fifo.release(request);
     changeState(request, { kind: 'released', permit, successor });
   }
-}
-
-function heldPermitOf(request: PermitRequest): HeldPermit {
-  const { semaphore, limits, sinceMs, label, state } = request;
-  return {
-    semaphore,
-    limits,
-    sinceMs,
-    label,
-    process: processOf(request),
-    grantedMs: state.permit?.grantedMs,
-  };
-}
-
-/** Returns the processes that should not get an attempt again, after the loan with this request has ended. */
-function unfitAfter(lent: PermitRequest | undefined): PermitRequest['unfit'] {
-  return lent !== undefined && isDeclinedAs(lent, 'unfit')
-    ? [...(lent.unfit ?? []), processOf(lent)!]
-    : lent?.unfit;
 }
 
 function requestedBy({ attemptId, semaphore, concurrencyMax, demand, sinceMs, label }: Claim): StoredRequest {

@@ -88,6 +88,10 @@ export function isWaiting({ state }: PermitRequest): boolean {
   return state.kind === 'waiting';
 }
 
+export function isUnloading({ state }: PermitRequest): boolean {
+  return state.kind === 'unloading';
+}
+
 export function isSent({ state }: PermitRequest): boolean {
   return state.kind === 'sent';
 }
