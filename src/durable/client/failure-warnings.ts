@@ -11,7 +11,7 @@ export function failureWarner(): (
   return ({ machine, id }, error) => {
     const { message } = new ActorFailedError(machine, error);
     // Many errors name their actor.
-    const ownId = new RegExp(`(?<![\\w-])${id.replace(/[^\w]/g, '\\$&')}(?![\\w-])`, 'g');
+    const ownId = new RegExp(`(?<![\\w-])${RegExp.escape(id)}(?![\\w-])`, 'g');
     warnings.emit(message.replace(ownId, '*'), new ActorFailedError(describeActor([machine, id]), error));
   };
 }

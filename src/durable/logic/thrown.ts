@@ -9,7 +9,7 @@ const FRAMEWORKS = /node_modules.(xstate|piscina)./;
 
 /** Matches the paths of this package's own code, whether it runs from source or from the build. */
 const OWN_CODE = new RegExp(
-  `${new URL('../../../', import.meta.url).pathname.replace(/dist\/$/, '').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')}(dist/)?(actors|machines|src)/`,
+  `${RegExp.escape(new URL('../../../', import.meta.url).pathname.replace(/dist\/$/, ''))}(dist/)?(actors|machines|src)/`,
 );
 
 /** Returns a short description of any value that user code may throw. Never throws. */
@@ -76,7 +76,7 @@ export function redact(text: string, config: unknown): string {
   if (secrets.length === 0) return text;
   const patterns = secrets
     .sort((one, other) => other.length - one.length)
-    .map((secret) => secret.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
+    .map((secret) => RegExp.escape(secret));
   return text.replace(new RegExp(patterns.join('|'), 'g'), '[config]');
 }
 

@@ -14,9 +14,9 @@ import { Workplace } from '../cli/synod-process.ts';
 const TEXT = 'start 3 1\nput 0 fruit crème brûlée\n';
 const UTF16 = Buffer.from(TEXT, 'utf16le');
 
-function decodeError(bytes: Buffer): UnreadableTextError {
+function decodeError(bytes: Buffer, name = 'f'): UnreadableTextError {
   try {
-    decodeText('f', bytes);
+    decodeText(name, bytes);
   } catch (error) {
     if (error instanceof UnreadableTextError) return error;
     throw error;
@@ -30,12 +30,8 @@ describe('reading text input', () => {
     ['UTF-8 with a byte order mark', Buffer.from(`\uFEFF${TEXT}`)],
     ['UTF-16', Buffer.concat([Buffer.from([0xff, 0xfe]), UTF16])],
     ['big-endian UTF-16', Buffer.concat([Buffer.from([0xff, 0xfe]), UTF16]).swap16()],
-    ['UTF-16 without a byte order mark', UTF16],
-    ['big-endian UTF-16 without a byte order mark', Buffer.from(UTF16).swap16()],
     ['text with CRLF line endings', Buffer.from(TEXT.replaceAll('\n', '\r\n'))],
     ['text with CR line endings', Buffer.from(TEXT.replaceAll('\n', '\r'))],
-    ['gzip', gzipSync(TEXT)],
-    ['gzipped UTF-16', gzipSync(Buffer.from(`\uFEFF${TEXT}`, 'utf16le'))],
   ];
   for (const [what, bytes] of forms) {
     it(`decodes ${what}`, () => {
@@ -43,22 +39,32 @@ describe('reading text input', () => {
     });
   }
 
-  const others: readonly (readonly [what: string, bytes: Buffer, message: RegExp])[] = [
-    ['Windows-1252', Buffer.from(TEXT, 'latin1'), /^f:2: .*not UTF-8.*Windows-1252 or Latin-1.*iconv/],
-    ['a stray byte in UTF-8', Buffer.from([...Buffer.from(`é\n\n${TEXT}`), 0xe9]), /^f:5: .*not UTF-8/],
-    ['truncated UTF-16', Buffer.concat([Buffer.from([0xff, 0xfe]), UTF16.subarray(0, 9)]), /^f: .*UTF-16/],
-    ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), /^f: .*UTF-32/],
-    ['a zip archive', Buffer.from('PK\x03\x04\x14'), /^f: .*zip archive/],
-    ['binary data', Buffer.from([0x61, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0x0a, 0xff]), /^f: .*not text/],
-    ['zstd', Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0x24]), /^f: .*zstd/],
-    ['a damaged gzip file', gzipSync(TEXT).subarray(0, 30), /^f: .*corrupt gzip file/],
-    ["Jepsen's binary format", Buffer.from('JEPSEN\0\0'), /^f: .*Jepsen's binary format/],
+  it('decompresses a file whose name ends with .gz', () => {
+    expect(decodeText('f.gz', gzipSync(TEXT))).to.equal(TEXT);
+    expect(decodeText('F.GZ', gzipSync(Buffer.from(`\uFEFF${TEXT}`, 'utf16le')))).to.equal(TEXT);
+    expect(decodeError(gzipSync(TEXT).subarray(0, 30), 'f.gz').message).to.match(
+      /^f.gz: .*corrupt gzip file/,
+    );
+  });
+
+  it('keeps a replacement character in valid UTF-8', () => {
+    expect(decodeText('f', Buffer.from('a\uFFFDb'))).to.equal('a\uFFFDb');
+  });
+
+  const others: readonly (readonly [what: string, bytes: Buffer, line: number])[] = [
+    ['Windows-1252', Buffer.from(TEXT, 'latin1'), 2],
+    ['a stray byte in UTF-8', Buffer.from([...Buffer.from(`é\n\n${TEXT}`), 0xe9]), 5],
+    ['truncated UTF-16', Buffer.concat([Buffer.from([0xff, 0xfe]), UTF16.subarray(0, 9)]), 1],
+    ['UTF-16 without a byte order mark', UTF16, 1],
+    ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), 1],
+    ['a zip archive', Buffer.from('PK\x03\x04\x14\0'), 1],
+    ['gzip under another name', gzipSync(TEXT), 1],
   ];
-  for (const [what, bytes, message] of others) {
-    it(`rejects ${what} with a message that identifies the problem`, () => {
+  for (const [what, bytes, line] of others) {
+    it(`rejects ${what}, and names the line and the remedies`, () => {
       const error = decodeError(bytes);
       expect(error.code).to.equal('SYNOD_UNREADABLE_TEXT');
-      expect(error.message).to.match(message);
+      expect(error.message).to.match(new RegExp(`^f:${line}: this line is not UTF-8.*iconv.*compressed`));
     });
   }
 
@@ -69,9 +75,9 @@ describe('reading text input', () => {
     );
     expect(error).to.be.instanceOf(TextTooLargeError);
     expect(error.message).to.match(/^f: the file exceeds the limit of \d+ MiB/);
-    expect(decodeError(gzipSync(Buffer.concat([chunk, chunk, chunk, chunk]), { level: 1 }))).to.be.instanceOf(
-      TextTooLargeError,
-    );
+    expect(
+      decodeError(gzipSync(Buffer.concat([chunk, chunk, chunk, chunk]), { level: 1 }), 'f.gz'),
+    ).to.be.instanceOf(TextTooLargeError);
   });
 
   it('yields the same lines from a stream regardless of chunk boundaries', async () => {

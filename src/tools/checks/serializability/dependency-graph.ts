@@ -1,3 +1,4 @@
+import { Heap } from 'heap-js';
 import type { Deadline } from '../verdict.ts';
 
 /**
@@ -76,7 +77,7 @@ export class DependencyGraph {
   topologicalOrder(): readonly number[] | undefined {
     const waitsFor = new Int32Array(this.size);
     for (const out of this.#out) for (const to of out.keys()) waitsFor[to]! += 1;
-    const ready = new MinHeap();
+    const ready = new Heap<number>((a, b) => a - b);
     for (let at = 0; at < this.size; at++) if (waitsFor[at] === 0) ready.push(at);
     const order: number[] = [];
     for (let at = ready.pop(); at !== undefined; at = ready.pop()) {
@@ -210,35 +211,4 @@ function backwards(reachedBy: ReadonlyMap<number, Dependency>, end: number, star
     at = dependency.from;
   }
   return path.reverse();
-}
-
-/** A priority queue of numbers that pops the smallest first. */
-export class MinHeap {
-  readonly #numbers: number[] = [];
-
-  push(number: number): void {
-    const numbers = this.#numbers;
-    let at = numbers.push(number) - 1;
-    for (let parent = (at - 1) >> 1; at > 0 && numbers[parent]! > number; parent = (at - 1) >> 1) {
-      numbers[at] = numbers[parent]!;
-      at = parent;
-    }
-    numbers[at] = number;
-  }
-
-  pop(): number | undefined {
-    const numbers = this.#numbers;
-    const [least] = numbers;
-    const last = numbers.pop();
-    if (last === undefined || numbers.length === 0) return least;
-    let at = 0;
-    for (let child = 1; child < numbers.length; child = 2 * at + 1) {
-      if (child + 1 < numbers.length && numbers[child + 1]! < numbers[child]!) child += 1;
-      if (numbers[child]! >= last) break;
-      numbers[at] = numbers[child]!;
-      at = child;
-    }
-    numbers[at] = last;
-    return least;
-  }
 }
