@@ -1,3 +1,4 @@
+import { doubledMs } from '../../actors/support/back-off.ts';
 import {
   countMax,
   flag,
@@ -149,5 +150,5 @@ export function retryAfterMs(
   attempts: number,
   { retryMs, retryMsMax }: Pick<TwoPhaseCommitSettings, 'retryMs' | 'retryMsMax'>,
 ): number {
-  return Math.min(retryMs * 2 ** Math.min(Math.max(attempts - 1, 0), 30), retryMsMax);
+  return doubledMs(retryMs, Math.max(attempts - 1, 0), retryMsMax);
 }

@@ -1,4 +1,5 @@
 import type { Random } from '../../../actors/core/world.ts';
+import { countUpTo } from '../../../actors/support/binary-search.ts';
 
 /**
  * The default number of keys. Keys have 16 bytes and values 100, as in published benchmarks of similar
@@ -51,13 +52,10 @@ export function zipfian(keyCount: number, random: Random): Choice {
 
 /** Returns the index of the first element that is greater than `value`. */
 function rankOf(value: number, cumulative: Float64Array): number {
-  let [low, high] = [0, cumulative.length - 1];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (cumulative[middle]! > value) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return Math.min(
+    countUpTo(cumulative, (sum) => sum <= value),
+    cumulative.length - 1,
+  );
 }
 
 export function makeWorkload(keyCount = KEY_COUNT): Workload {

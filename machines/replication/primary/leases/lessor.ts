@@ -2,6 +2,7 @@ import { addressOf, nodeOf, type Received } from '../../../../actors/core/addres
 import { type Effect, sendEarly } from '../../../../actors/core/effects.ts';
 import type { ProgramContext } from '../../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../../actors/core/worker.ts';
+import { doubledMs } from '../../../../actors/support/back-off.ts';
 import { setup } from '../../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../shared/statechart.ts';
 import type { SharedWorkers } from '../../application/application.ts';
@@ -165,8 +166,7 @@ export const lessor: Statechart<LessorContext, LessorEvent, LessorInput> = setup
     },
   },
   delays: {
-    offerMs: ({ context }: OnlyContext) =>
-      Math.min(OFFER_MS.min * 2 ** (context.offer!.attempts - 1), OFFER_MS.max),
+    offerMs: ({ context }: OnlyContext) => doubledMs(OFFER_MS.min, context.offer!.attempts - 1, OFFER_MS.max),
     renewMs: () => RENEW_MS,
   },
 }).createMachine({

@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from '../../../../actors/core/world.ts';
+import { doubledMs } from '../../../../actors/support/back-off.ts';
 import { isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import type { Respond } from './database.ts';
 
@@ -40,7 +41,7 @@ export class Requester {
       if (isSynodError(result)) {
         this.#error = result;
         failed?.(result);
-        const delayMs = Math.min(RETRY_MS.first * 2 ** this.#failures++, RETRY_MS.max);
+        const delayMs = doubledMs(RETRY_MS.first, this.#failures++, RETRY_MS.max);
         this.#clock.after(delayMs, () => this.#end());
         return;
       }

@@ -1,4 +1,5 @@
 import { pack, unpack } from '../../../../actors/encoding/codec.ts';
+import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { FORMAT_BYTE } from '../codec/tags.ts';
 
 /*
@@ -104,12 +105,5 @@ function combine(steps: readonly (readonly Part[])[]): readonly Part[] {
 }
 
 function lastAtMost(sorted: readonly number[], value: number): number {
-  let low = 0;
-  let high = sorted.length - 1;
-  while (low < high) {
-    const middle = (low + high + 1) >> 1;
-    if (sorted[middle]! <= value) low = middle;
-    else high = middle - 1;
-  }
-  return low;
+  return Math.max(0, countUpTo(sorted, (number) => number <= value) - 1);
 }

@@ -1,5 +1,6 @@
 import type { AnyActorRef } from 'xstate';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
+import { doubledMs } from '../../../../actors/support/back-off.ts';
 import { scheduleTimer } from '../../../../actors/xstate/actors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import type { RetryPolicy } from './policy.ts';
@@ -21,6 +22,6 @@ export function beginBackOff(
  */
 export function backOffAfter({ backOffMs, backOffMsMax }: RetryPolicy, key: string, attempt: number): number {
   // The doubling overflows after 1,024 attempts, and 0 times Infinity is NaN.
-  const fullMs = backOffMs === 0 ? 0 : Math.min(backOffMs * 2 ** (attempt - 1), backOffMsMax);
+  const fullMs = doubledMs(backOffMs, attempt - 1, backOffMsMax);
   return (fullMs * (1 + derivedRandom(attempt, key).next())) / 2;
 }

@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { CancelledError } from '../actor-errors.ts';
 import { type Scope, scope } from '../scope.ts';
 import type { Call } from './call.ts';
@@ -277,14 +278,8 @@ export class Execution {
   }
 
   #addReady(key: string): void {
-    let low = 0;
-    let high = this.#ready.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.#orderOf(this.#ready[middle]!) < this.#orderOf(key)) high = middle;
-      else low = middle + 1;
-    }
-    this.#ready.splice(low, 0, key);
+    const position = countUpTo(this.#ready, (other) => this.#orderOf(other) >= this.#orderOf(key));
+    this.#ready.splice(position, 0, key);
   }
 
   #orderOf(key: string): number {

@@ -1,4 +1,5 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
+import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { limitOfProcess } from '../../logic/retry/next-start.ts';
 import { idOf, machineOf } from '../../messages/addresses.ts';
 import type { JobsInquiry } from '../../messages/inquiries.ts';
@@ -163,13 +164,5 @@ function isInPhase({ state }: PermitRequest, phase: JobsInquiry['phase']): boole
 }
 
 function indexAfter(jobs: readonly JobCursor[], cursor: JobCursor | undefined): number {
-  if (cursor === undefined) return 0;
-  let low = 0;
-  let high = jobs.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareJobs(jobs[middle]!, cursor) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return cursor === undefined ? 0 : countUpTo(jobs, (job) => compareJobs(job, cursor) <= 0);
 }

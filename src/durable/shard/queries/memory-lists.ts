@@ -1,3 +1,4 @@
+import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { type ActorKey, idOf, keyOf } from '../../messages/addresses.ts';
 import type { ActorPage, ListCursor, TimeCursor } from '../../messages/inquiries.ts';
 import { groupMatcher, hasTerms, matchesActor, type SummaryFilter } from '../../messages/summary.ts';
@@ -63,14 +64,8 @@ export class MemoryLists {
     const directory = this.#directory;
     if (from === undefined) this.#sorted = Array.from(directory.all, ({ key }) => key).sort(compare);
     const sorted = this.#sorted;
-    let low = 0;
-    let high = from === undefined ? 0 : sorted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compare(sorted[middle]!, from!) < 0) low = middle + 1;
-      else high = middle;
-    }
-    for (let position = low; position < sorted.length; position++) {
+    const first = from === undefined ? 0 : countUpTo(sorted, (key) => compare(key, from) < 0);
+    for (let position = first; position < sorted.length; position++) {
       const key = sorted[position]!;
       const summary = directory.inMemory(key)?.summary;
       if (summary === undefined || !hasTerms(summary, filter)) continue;

@@ -1,5 +1,6 @@
 import { compareKeys } from '../../../../actors/storage/cache/key-order.ts';
 import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
+import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { actorKeyIn } from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -127,14 +128,8 @@ export function* byTime(
       cursor: { kind: 'time', enteredAt, indexedId },
     };
     // A machine with parallel states can have thousands of groups.
-    let low = 0;
-    let high = heads.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareTimeCursors(heads[middle]!.scanned.cursor, scanned.cursor) >= 0) low = middle + 1;
-      else high = middle;
-    }
-    heads.splice(low, 0, { scanned, group, rest });
+    const position = countUpTo(heads, (head) => compareTimeCursors(head.scanned.cursor, scanned.cursor) >= 0);
+    heads.splice(position, 0, { scanned, group, rest });
   };
   try {
     for (const group of groups) {

@@ -1,3 +1,4 @@
+import { doubledMs } from '../../../../actors/support/back-off.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import { withStepEvent } from '../../data/step-event.ts';
@@ -154,7 +155,7 @@ export class Supervisor {
   #scheduleRestart(actor: ManagedActor, nowMs: number): void {
     const { backOffMs } = this.#options.supervision;
     const record = actor.record!;
-    const waitMs = backOffMs === 0 ? 0 : backOffMs * 2 ** record.restarts;
+    const waitMs = doubledMs(backOffMs, record.restarts, Number.POSITIVE_INFINITY);
     record.restartMs = Math.min(Math.ceil(nowMs + waitMs), Number.MAX_SAFE_INTEGER);
     record.dueMs = record.restartMs;
     record.restarts += 1;

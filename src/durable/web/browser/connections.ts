@@ -3,6 +3,7 @@
  * new stream whenever its set of subscriptions has changed. A connection that may not hold a stream polls: it opens
  * one, and closes it as soon as every subscription has received something.
  */
+import { doubledMs } from '../../../../actors/support/back-off.ts';
 import { isTemporary, SUBSCRIPTIONS_MAX } from '../protocol.ts';
 import { backoffMs } from './endpoint.ts';
 import type { ConnectedActorError } from './errors.ts';
@@ -265,7 +266,7 @@ class Connection {
       this.#regroup((member) => member !== carried[0]);
     } else if (!endpoint.mayShare && this.#sharesAt === undefined) {
       // A deploy has reached this server.
-      const waitMs = Math.min(SHARE_AGAIN.firstMs * 2 ** endpoint.rejections, SHARE_AGAIN.maxMs);
+      const waitMs = doubledMs(SHARE_AGAIN.firstMs, endpoint.rejections, SHARE_AGAIN.maxMs);
       this.#sharesAt = performance.now() + waitMs;
       this.#openIn(waitMs);
     }

@@ -1,4 +1,5 @@
 /* Single HTTP exchanges with the handler, and the rules for repeating them. */
+import { doubledMs } from '../../../../actors/support/back-off.ts';
 import { jsonReader, TAGS } from '../json.ts';
 import { type Failure, HEARTBEAT_MS, refusalWith, UNAUTHORIZED_HEADER } from '../protocol.ts';
 import { badOption, ConnectedActorError } from './errors.ts';
@@ -179,5 +180,5 @@ export class Endpoint {
 
 /** Returns the pause before the next attempt. The jitter spreads the clients of a server that has restarted. */
 export function backoffMs(failures: number): number {
-  return Math.min(PAUSE.firstMs * 2 ** failures, PAUSE.maxMs) * (1 - Math.random() / 2);
+  return doubledMs(PAUSE.firstMs, failures, PAUSE.maxMs) * (1 - Math.random() / 2);
 }

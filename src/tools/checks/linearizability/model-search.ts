@@ -1,3 +1,4 @@
+import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import {
   BacktrackingSearch,
   type Branch,
@@ -33,14 +34,11 @@ export function lastCallsBeforeFailure<Known extends Call<ModelAction>>(
   deadline: Deadline,
 ): readonly Known[] {
   const completed = calls.filter(isCompleted).sort((a, b) => a.completed - b.completed);
-  let [low, high] = [0, completed.length - 1];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    const prefix = historyUntil(calls, completed[middle]!.completed);
-    if (searchModelOrder(prefix, atMost(CHECKS_MAX, deadline)) === 'none') high = middle;
-    else low = middle + 1;
-  }
-  const culprit = completed[high]!;
+  const passing = countUpTo(completed.slice(0, -1), (call) => {
+    const prefix = historyUntil(calls, call.completed);
+    return searchModelOrder(prefix, atMost(CHECKS_MAX, deadline)) !== 'none';
+  });
+  const culprit = completed[passing]!;
   const last = calls
     .filter((call) => call !== culprit && call.invoked < culprit.completed)
     .slice(1 - SHOWN_MAX);

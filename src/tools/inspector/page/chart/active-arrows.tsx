@@ -1,10 +1,10 @@
 import { computed } from '@preact/signals';
+import { countUpTo } from '../../../../../actors/support/binary-search.ts';
 import { pathThrough } from '../../drawing/draw.ts';
 import type { Arrow, Drawing } from '../../drawing/geometry.ts';
 import { actors, chart, introduction, moment, places } from '../state.ts';
 import { colourOf } from '../timeline/lanes.ts';
 import type { ActorTrack, StateChange } from '../timeline/timeline.ts';
-import { countUpTo } from '../timeline/timeline.ts';
 import { arrowsOf, takenTransitions } from './taken-transitions.ts';
 
 /** The number of recent state changes highlighted per actor. Older changes are fainter. */

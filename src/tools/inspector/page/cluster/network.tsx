@@ -1,8 +1,9 @@
 import { useRef } from 'preact/hooks';
+import { countUpTo } from '../../../../../actors/support/binary-search.ts';
 import { useSize } from '../chart/use-drawing.ts';
 import { introduction, mainTypeOf, nowMs, systemClock, timeline } from '../state.ts';
 import { CLIENTS } from '../timeline/lanes.ts';
-import { countUpTo, type MessageTrack } from '../timeline/timeline.ts';
+import type { MessageTrack } from '../timeline/timeline.ts';
 import { NodeCard } from './node-card.tsx';
 import type { TableProps } from './node-table.tsx';
 

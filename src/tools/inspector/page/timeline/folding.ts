@@ -1,4 +1,4 @@
-import { countUpTo } from './timeline.ts';
+import { countUpTo } from '../../../../../actors/support/binary-search.ts';
 
 /** The start and end of a long idle period stay visible. Each takes this fraction of the visible span. */
 const SHOWN_SHARE = 0.04;

@@ -1,10 +1,11 @@
 import type { ChartState } from '../../../../../actors/core/inspection/chart.ts';
+import { countUpTo } from '../../../../../actors/support/binary-search.ts';
 import { activeStates } from '../chart/taken-transitions.ts';
 import { toneOf } from '../colours.ts';
 import { introduction, keyText, timeline } from '../state.ts';
 import type { Lane } from './lanes.ts';
 import type { StripWindow } from './strip-window.ts';
-import { type ActorTrack, countUpTo, type StateChange } from './timeline.ts';
+import type { ActorTrack, StateChange } from './timeline.ts';
 import { isBlocked, type Phase, phaseOf } from './transactions.ts';
 
 /** Under load, a lane shows only this many of the latest transactions in the window. */

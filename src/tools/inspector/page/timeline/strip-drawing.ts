@@ -1,9 +1,10 @@
+import { countUpTo } from '../../../../../actors/support/binary-search.ts';
 import { colourValue } from '../colours.ts';
 import { introduction, mainTypeOf, nowMs, past, timeline } from '../state.ts';
 import { partsOf } from './lane-parts.ts';
 import { CLIENTS, isUserMachine, type Lane, lanes } from './lanes.ts';
 import type { StripWindow } from './strip-window.ts';
-import { countUpTo, type MessageTrack } from './timeline.ts';
+import type { MessageTrack } from './timeline.ts';
 
 const BAR_MAX = 15;
 /** The minimum height that fits a line of text. */

@@ -1,3 +1,4 @@
+import { countUpTo } from '../../../../../actors/support/binary-search.ts';
 import type { HistoryRecord } from '../../messages.ts';
 import { Situation } from '../../situation.ts';
 
@@ -262,20 +263,6 @@ export class Timeline {
     this.actors.set(address, track);
     return track;
   }
-}
-
-/**
- * Counts the leading items that satisfy `passes`, by binary search. All such items must come before the
- * others.
- */
-export function countUpTo<Item>(items: readonly Item[], passes: (item: Item) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (passes(items[middle]!)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 export function lastBefore<Track extends Change>(
