@@ -6,7 +6,7 @@ import { WriteSet } from '../../../machines/eventual/versions/write-set.ts';
 import type { StoreValue } from '../../client/eventual/steps.ts';
 import { POLL_MS } from '../../tools/simulation/experiment-defaults.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
-import { checkRoutes } from './invariants/routes-lead-there.ts';
+import { checkRoutes } from './invariants/routes-reach-destination.ts';
 import type { WatchedServers } from './watched-servers.ts';
 import type { Write } from './write-history.ts';
 
@@ -58,7 +58,7 @@ export class Convergence {
       shown ??= here;
       if (!isDeepStrictEqual(here, shown)) {
         const details = `${node}: ${JSON.stringify([...here])}\nothers: ${JSON.stringify([...shown])}`;
-        throw new Violation('all show the same', details);
+        throw new Violation('convergence', details);
       }
     }
     return shown ?? new Map();

@@ -12,7 +12,7 @@ import { expectOk, Violation } from '../../tools/simulation/violation.ts';
 import { hasDamagedDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import { WatchedSystem } from '../shared/watched-world.ts';
 import { Convergence } from './convergence.ts';
-import { checkLast } from './invariants/last-by-clock-order.ts';
+import { checkLast } from './invariants/reads-follow-arbitration.ts';
 import { Restores } from './restores.ts';
 import { type Key, SessionRecorder, StoreWorkload } from './store-workload.ts';
 import { Newcomers, WatchedServers } from './watched-servers.ts';
@@ -188,7 +188,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
       for (const node of this.nodes) {
         if (await workload.readAllAt(node)) continue;
         throw new Violation(
-          'sessions go on',
+          'sessions stay available',
           `server ${node} is idle, but lacks writes that a session has seen`,
         );
       }
@@ -204,7 +204,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     const after = [watch.busy, watch.disks.records];
     if (String(before) !== String(after))
       throw new Violation(
-        'quiet in peace',
+        'quiescence',
         `idle servers still send messages or write records: the counts went from ${before} to ${after}`,
       );
   }

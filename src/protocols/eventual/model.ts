@@ -26,11 +26,11 @@ import {
 } from '../../tools/model-checker/small-protocol.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
 import { NEVER_MS } from '../replicated-log/model.ts';
-import { checkHeld } from './invariants/held-versions-are-there.ts';
+import { AcknowledgedWritesAreDurable } from './invariants/acknowledged-writes-are-durable.ts';
+import { CausalOrderIsTransitive } from './invariants/causal-order-is-transitive.ts';
+import { DotsAreUnique } from './invariants/dots-are-unique.ts';
+import { checkHeld } from './invariants/held-versions-are-stored.ts';
 import { checkKept } from './invariants/kept-versions-are-concurrent.ts';
-import { OneWriteADot } from './invariants/one-write-a-dot.ts';
-import { OrdersAreTransitive } from './invariants/orders-are-transitive.ts';
-import { AcknowledgedWritesAreOnDisk } from './invariants/told-writes-are-on-disk.ts';
 import { ServerDisks } from './server-disks.ts';
 import { type Write, WriteHistory, writesIn } from './write-history.ts';
 
@@ -162,10 +162,10 @@ function keptBy({ versions }: ServerState): Write[] {
 /** Creates a judge that checks the records of all servers and the writes acknowledged to clients. */
 function judge(): Judge {
   const history = new WriteHistory();
-  const acknowledged = new AcknowledgedWritesAreOnDisk();
+  const acknowledged = new AcknowledgedWritesAreDurable();
   const disks = new ServerDisks(history, [
-    new OneWriteADot(history),
-    new OrdersAreTransitive(history),
+    new DotsAreUnique(history),
+    new CausalOrderIsTransitive(history),
     acknowledged,
   ]);
   const confirmed = new Set<string>();
@@ -202,7 +202,7 @@ function settle(views: readonly unknown[]): Action | string {
   const shown = new Set(servers.map((server) => server.shown));
   if (shown.size > 1)
     throw new Violation(
-      'all show the same',
+      'convergence',
       `all servers hold the same writes, but return ${[...shown].join(' and ')}`,
     );
   return found([...shown][0]);

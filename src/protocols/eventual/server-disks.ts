@@ -148,7 +148,7 @@ export class ServerDisks {
     const write = this.#history.find(origin, counter);
     if (write !== undefined) return write;
     throw new Violation(
-      'only what is on disk travels',
+      'only durable writes are replicated',
       `${node} has write ${origin}:${counter}, which its origin has not persisted`,
     );
   }

@@ -7,14 +7,14 @@ import { Violation } from '../../tools/simulation/violation.ts';
 import { watchActions } from '../../tools/simulation/watch/instrumented-program.ts';
 import type { RunCheck } from '../../tools/simulation/watch/violation-recorder.ts';
 import { forEventual } from '../shared/instruments.ts';
-import { checkHeld } from './invariants/held-versions-are-there.ts';
+import { AcknowledgedWritesAreDurable } from './invariants/acknowledged-writes-are-durable.ts';
+import { CausalOrderIsTransitive } from './invariants/causal-order-is-transitive.ts';
+import { DotsAreUnique } from './invariants/dots-are-unique.ts';
+import { checkHeld } from './invariants/held-versions-are-stored.ts';
 import { checkKept } from './invariants/kept-versions-are-concurrent.ts';
-import { checkAcknowledged } from './invariants/logs-keep-what-others-lack.ts';
-import { OneWriteADot } from './invariants/one-write-a-dot.ts';
-import { OrdersAreTransitive } from './invariants/orders-are-transitive.ts';
-import { checkReceipt } from './invariants/receipts-rest-on-disk.ts';
+import { checkAcknowledged } from './invariants/logs-retain-unacknowledged-writes.ts';
+import { checkReceipt } from './invariants/receipts-are-durable.ts';
 import { checkStart } from './invariants/starts-from-disk.ts';
-import { AcknowledgedWritesAreOnDisk } from './invariants/told-writes-are-on-disk.ts';
 import { type ServerDisk, type ServerDiskListener, ServerDisks } from './server-disks.ts';
 import { type Write, WriteHistory, writesIn } from './write-history.ts';
 
@@ -59,7 +59,7 @@ export class ServerWatch {
   readonly lost: LostWrites;
   /** The replica context of each server. */
   readonly contexts = new Map<string, ReplicaContext>();
-  readonly #acknowledgedWrites = new AcknowledgedWritesAreOnDisk();
+  readonly #acknowledgedWrites = new AcknowledgedWritesAreDurable();
   readonly #runCheck: RunCheck;
   readonly #members: () => readonly string[];
   /** Each server's own writes that are not on disk yet. */
@@ -79,8 +79,8 @@ export class ServerWatch {
       },
     };
     this.disks = new ServerDisks(this.history, [
-      new OneWriteADot(this.history),
-      new OrdersAreTransitive(this.history),
+      new DotsAreUnique(this.history),
+      new CausalOrderIsTransitive(this.history),
       this.#acknowledgedWrites,
       this.lost,
       onDisk,
@@ -124,7 +124,7 @@ export class ServerWatch {
     watch(['applyPiece'], ({ context: { sync }, event }) => {
       if (sync.piece === 0 || sync.nonce === event.nonce) return;
       const details = `${node} applies piece ${event.piece} of another transfer than its earlier pieces`;
-      throw new Violation('pieces belong together', details);
+      throw new Violation('transfers are not mixed', details);
     });
     watch(['handleReceipt'], ({ event }) => {
       if (this.#members().includes(String(event.sender)))

@@ -12,7 +12,7 @@ import { History, type HistoryEvent, type Outcome } from '../../tools/checks/ind
 import { pick } from '../../tools/simulation/pick.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
 import { ClientLoop } from '../shared/client-loop.ts';
-import { SessionPast } from './invariants/sessions-are-kept.ts';
+import { SessionPast } from './invariants/session-guarantees.ts';
 import type { WriteHistory } from './write-history.ts';
 
 /**
@@ -106,7 +106,7 @@ export class StoreWorkload extends ClientLoop {
     const write = history.putOf(value);
     if (write?.key !== name)
       throw new Violation(
-        'nobody put that',
+        'reads return written values',
         `${client.name} read ${value} from ${name}, but no client put that value there`,
       );
     this.#past.read(write);
@@ -118,7 +118,7 @@ export class StoreWorkload extends ClientLoop {
     this.counts.behind += 1;
     if (this.counts.moves > 0 || hasLostData(String(client.node))) return;
     const details = `${client.name} has never left server ${client.node}, but cannot read ${key} there`;
-    throw new Violation('sessions that stay can read', details);
+    throw new Violation('sticky sessions can read', details);
   }
 
   /** Makes `count` concurrent puts and deletes. */
@@ -143,7 +143,7 @@ export class StoreWorkload extends ClientLoop {
       const write = history.putOf(value);
       if (write === undefined)
         throw new Violation(
-          'told writes are on disk',
+          'acknowledged writes are durable',
           `the put of ${value} was acknowledged, but is on no disk`,
         );
       this.#past.put(write);

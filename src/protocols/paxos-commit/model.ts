@@ -1,10 +1,10 @@
 import { paxosCommitProgram } from '../../../machines/paxos-commit/program.ts';
 import type { SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
 import { AcceptorDisks } from '../paxos/acceptor-disks.ts';
-import { PromisesNeverGoBack } from '../paxos/invariants/promises-never-go-back.ts';
+import { PromisesAreMonotonic } from '../paxos/invariants/promises-are-monotonic.ts';
 import { isInState } from '../replicated-log/model.ts';
 import { GroupDisks } from '../transactions/group-disks.ts';
-import { OneDecision } from '../transactions/invariants/one-decision.ts';
+import { DecisionAgreement } from '../transactions/invariants/decision-agreement.ts';
 import { ReadyKeysAreLocked } from '../transactions/invariants/ready-keys-are-locked.ts';
 import {
   judgeTransactions,
@@ -26,13 +26,13 @@ export const paxosCommitModel: SmallProtocol = {
   isLeading: (node) => isInState(node, 'active'),
   watchers: () => [
     new GroupDisks([new ReadyKeysAreLocked()]),
-    new AcceptorDisks([new PromisesNeverGoBack()]),
+    new AcceptorDisks([new PromisesAreMonotonic()]),
   ],
   judging: {
     tables: ['group', 'accepted'],
     judge: (nodes) => {
       const votes = new VotesAreChosen(nodes.length);
-      const disks = [new AcceptorDisks([votes]), new GroupDisks([new OneDecision(), votes])];
+      const disks = [new AcceptorDisks([votes]), new GroupDisks([new DecisionAgreement(), votes])];
       return judgeTransactions(disks, (id) => votes.reportedCommitted(id));
     },
   },

@@ -16,7 +16,7 @@ import {
 import type { SimulatedProtocol } from '../../tools/simulation/system.ts';
 import { watchActions } from '../../tools/simulation/watch/instrumented-program.ts';
 import { AcceptorDisks } from '../paxos/acceptor-disks.ts';
-import { PromisesNeverGoBack } from '../paxos/invariants/promises-never-go-back.ts';
+import { PromisesAreMonotonic } from '../paxos/invariants/promises-are-monotonic.ts';
 import type { OpenTwoPhaseCommit } from '../shared/instruments.ts';
 import { nonZero } from '../shared/watched-world.ts';
 import {
@@ -25,7 +25,7 @@ import {
   TransactionRoles,
 } from '../transactions/transaction-protocol.ts';
 import { TransactionSystem } from '../transactions/transaction-system.ts';
-import { FOLLOWER_OUTAGE_MS_MAX, OneFaultForLong } from './invariants/one-fault-for-long.ts';
+import { FOLLOWER_OUTAGE_MS_MAX, SingleFaultLiveness } from './invariants/single-fault-liveness.ts';
 import { VotesAreChosen } from './invariants/votes-are-chosen.ts';
 import { VotesWereCast } from './invariants/votes-were-cast.ts';
 
@@ -35,9 +35,9 @@ const replicated: TransactionProtocol = {
   invariants: (nodes) => {
     const votes = new VotesAreChosen(nodes.length);
     const cast = new VotesWereCast();
-    const lastingFault = new OneFaultForLong();
+    const lastingFault = new SingleFaultLiveness();
     return {
-      disks: [new AcceptorDisks([new PromisesNeverGoBack(), votes, cast, lastingFault])],
+      disks: [new AcceptorDisks([new PromisesAreMonotonic(), votes, cast, lastingFault])],
       groups: [votes, cast],
       reportedCommitted: (id) => votes.reportedCommitted(id),
       exercise: (exercised) => lastingFault.exercise(exercised),

@@ -8,7 +8,7 @@ import {
   REPLICATED_REGISTER,
 } from '../replicated-log/model.ts';
 import { AcceptorDisks } from './acceptor-disks.ts';
-import { PromisesNeverGoBack } from './invariants/promises-never-go-back.ts';
+import { PromisesAreMonotonic } from './invariants/promises-are-monotonic.ts';
 
 export const paxosModel: SmallProtocol = {
   ...REPLICATED_REGISTER,
@@ -29,6 +29,6 @@ export const paxosModel: SmallProtocol = {
     }),
   claims: (claim) => [claimApplied(claim)],
   isLeading: (node) => isInState(node, 'active'),
-  watchers: () => [new AcceptorDisks([new PromisesNeverGoBack()])],
+  watchers: () => [new AcceptorDisks([new PromisesAreMonotonic()])],
   moments: [],
 };

@@ -255,7 +255,7 @@ export class LogHistory implements ServerDiskListener {
     for (; at !== undefined && at.index > this.#committed.length; at = at.before) fresh.push(at);
     const known = at === undefined ? undefined : this.#committed[at.index - 1];
     if (at !== undefined && known?.term !== at.term) {
-      throw new Violation('one entry an index', `both ${nameOf(known!)} and ${nameOf(at)} were committed`);
+      throw new Violation('one entry per index', `both ${nameOf(known!)} and ${nameOf(at)} were committed`);
     }
     for (const { index, term, batch } of fresh.reverse()) {
       const commitment = { index, term, batch, inTerm };

@@ -12,7 +12,7 @@ import {
   REPLICATED_REGISTER,
 } from '../replicated-log/model.ts';
 import { forRaft } from '../shared/instruments.ts';
-import { TermsNeverGoBack } from './invariants/terms-never-go-back.ts';
+import { TermsAreMonotonic } from './invariants/terms-are-monotonic.ts';
 import { ServerDisks } from './server-disks.ts';
 
 export const raftModel: SmallProtocol = {
@@ -34,7 +34,7 @@ export const raftModel: SmallProtocol = {
     claimApplied(claim),
   ],
   isLeading: (node) => isInState(node, 'leader'),
-  watchers: () => [new ServerDisks([new TermsNeverGoBack()])],
+  watchers: () => [new ServerDisks([new TermsAreMonotonic()])],
   moments: ['leaderContactMs', 'lastActiveMs', 'askedSnapshotMs', 'roundsMs', 'leaseUntilMs', 'sinceMs'],
 };
 

@@ -11,7 +11,7 @@ import {
 } from '../../tools/simulation/watch/instrumented-program.ts';
 import type { RunCheck } from '../../tools/simulation/watch/violation-recorder.ts';
 import { forRaft } from '../shared/instruments.ts';
-import { CommitIndexesAreEarned } from './invariants/commit-indexes-are-earned.ts';
+import { CommitIndexesAreJustified } from './invariants/commit-indexes-are-justified.ts';
 import { ConfirmedReadsAreCurrent } from './invariants/confirmed-reads-are-current.ts';
 import { LeasesAreRespected } from './invariants/leases-are-respected.ts';
 import { MemberIdsAreUnique } from './invariants/member-ids-are-unique.ts';
@@ -36,7 +36,7 @@ export class ServerClaims {
   }
 
   readonly instrument: Instrument = forRaft((program) => {
-    const commits = new CommitIndexesAreEarned();
+    const commits = new CommitIndexesAreJustified();
     this.#watchInputs(program, commits);
     for (const action of Object.keys(program.roles.server!.implementations.actions)) {
       replaceAction(program, 'server', action, (args, original) => {
@@ -55,7 +55,7 @@ export class ServerClaims {
     this.#leases.stoppedLeading(node);
   }
 
-  #watchInputs(program: OpenProgram, commits: CommitIndexesAreEarned): void {
+  #watchInputs(program: OpenProgram, commits: CommitIndexesAreJustified): void {
     const { node } = program;
     const watch = (action: string, check: (args: Arguments) => void): void =>
       watchActions(program, 'server', [action], (args) => this.#runCheck(() => check(args)));

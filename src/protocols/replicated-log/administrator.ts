@@ -4,7 +4,7 @@ import { SynodError } from '../../../actors/support/errors.ts';
 import { pick } from '../../tools/simulation/pick.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
 import { ClientLoop } from '../shared/client-loop.ts';
-import { MembersStay } from './invariants/members-stay.ts';
+import { MembershipChangesPersist } from './invariants/membership-changes-persist.ts';
 import type { WatchedCluster } from './watched-cluster.ts';
 
 export interface AdministratorOptions {
@@ -41,7 +41,7 @@ export class Administrator extends ClientLoop {
   readonly #leaving = new Map<string, number>();
   /** The sequence numbers of the removals that have neither completed nor timed out. */
   readonly #inFlight = new Set<number>();
-  readonly #members = new MembersStay();
+  readonly #members = new MembershipChangesPersist();
   #removals = 0;
   #done = 0;
   #givenUp = 0;
@@ -132,7 +132,7 @@ export class Administrator extends ClientLoop {
   #expectVote(node: number, expected: boolean): void {
     if (this.#voters.includes(String(node)) === expected) return;
     throw new Violation(
-      'a change that is done is committed',
+      'completed membership changes are committed',
       `the change of node ${node} was reported as complete, but the voters are ${this.#voters}`,
     );
   }

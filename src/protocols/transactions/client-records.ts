@@ -4,7 +4,7 @@ import type { TransactionId } from '../../../machines/two-phase-commit/transacti
 import { checkSerializability } from '../../tools/checks/index.ts';
 import { expectOk } from '../../tools/simulation/violation.ts';
 import { ClientHistory } from '../replicated-log/client-history.ts';
-import { type Attempt, checkReportedOutcomes } from './invariants/clients-hear-the-truth.ts';
+import { type Attempt, checkReportedOutcomes } from './invariants/reported-outcomes-are-correct.ts';
 
 /** The lengths of the records at one moment. */
 export type RecordLengths = Readonly<Record<'transactions' | 'singles' | 'attempts', number>>;

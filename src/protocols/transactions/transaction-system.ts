@@ -11,7 +11,7 @@ import { ClusterSystem } from '../shared/watched-world.ts';
 import { ClientRecords } from './client-records.ts';
 import { commitStrikes } from './commit-strikes.ts';
 import { storedOn } from './group-disks.ts';
-import { addOverSlowLinks } from './invariants/newcomers-come-in.ts';
+import { addOverSlowLinks } from './invariants/joining-nodes-complete.ts';
 import { Operator } from './operator.ts';
 import { drawKeys, type Keys } from './recorded-transaction.ts';
 import { Restores } from './restores.ts';
@@ -172,7 +172,7 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
     const outside = this.world.followers.filter((node) => !this.#roles.isMember(node));
     if (outside.length > 0)
       throw new Violation(
-        'what is settled is over',
+        'settled clusters are idle',
         `the cluster has settled with all nodes up, but these nodes are not followers yet: ${outside}`,
       );
   }
@@ -224,8 +224,7 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
       const reason = await this.#lastWorkload.touchAll();
       if (reason === undefined) break;
       reasons.push(reason);
-      if (reasons.length === TRIES_MAX)
-        throw new Violation('what is asked for in peace happens', reasons.join(', '));
+      if (reasons.length === TRIES_MAX) throw new Violation('liveness without faults', reasons.join(', '));
     }
     await this.world.invariants.exercise?.({
       host: this.host,
@@ -254,7 +253,7 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
     const after = { leader: (await cluster.status()).leader, groups: decisions.groups };
     if (JSON.stringify(after) !== JSON.stringify(before))
       throw new Violation(
-        'peace',
+        'quiescence',
         `the idle cluster changed from ${JSON.stringify(before)} to ${JSON.stringify(after)}`,
       );
     await cluster.settled();

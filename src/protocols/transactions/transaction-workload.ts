@@ -5,7 +5,7 @@ import { NoFollowerError, NoLeaderError, TimeoutError, UnknownOutcomeError } fro
 import { pick } from '../../tools/simulation/pick.ts';
 import { ClientLoop } from '../shared/client-loop.ts';
 import type { ClientRecords } from './client-records.ts';
-import type { FinalOutcome } from './invariants/final-outcomes-stay.ts';
+import type { FinalOutcome } from './invariants/outcomes-are-final.ts';
 import {
   drawPlan,
   type Keys,

@@ -25,11 +25,11 @@ import { forTwoPhaseCommit, type OpenTwoPhaseCommit } from '../shared/instrument
 import { WatchedWorld } from '../shared/watched-world.ts';
 import { GroupDisks, TentativeDecisions } from './group-disks.ts';
 import { CommitsHaveAllVotes } from './invariants/commits-have-all-votes.ts';
-import { FinalOutcomesStay } from './invariants/final-outcomes-stay.ts';
-import { SessionIdsAreNew, TransactionIdsAreNew } from './invariants/ids-are-new.ts';
-import { OneContent } from './invariants/one-content.ts';
-import { OneDecision } from './invariants/one-decision.ts';
+import { DecisionAgreement } from './invariants/decision-agreement.ts';
+import { SessionIdsAreUnique, TransactionIdsAreUnique } from './invariants/ids-are-unique.ts';
+import { OutcomesAreFinal } from './invariants/outcomes-are-final.ts';
 import { ReadyKeysAreLocked } from './invariants/ready-keys-are-locked.ts';
+import { ReplicasAgree } from './invariants/replicas-agree.ts';
 import { SharedAbortsAreOnDisk } from './invariants/shared-aborts-are-on-disk.ts';
 import type { TransactionInvariants, TransactionProtocol } from './transaction-protocol.ts';
 
@@ -51,11 +51,11 @@ export interface ClusterCopy {
 
 /** Everything that learns from the disks. A restore replaces all of it. */
 class Watchers {
-  readonly decisions = new OneDecision();
+  readonly decisions = new DecisionAgreement();
   readonly locks = new ReadyKeysAreLocked();
   readonly tentative = new TentativeDecisions();
   readonly aborts = new SharedAbortsAreOnDisk();
-  readonly outcomes = new FinalOutcomesStay();
+  readonly outcomes = new OutcomesAreFinal();
   readonly invariants: TransactionInvariants;
   readonly diskHistory: DiskHistory | undefined;
   readonly journals: DiskListener[];
@@ -66,7 +66,7 @@ class Watchers {
     const groups = new GroupDisks([
       this.decisions,
       new CommitsHaveAllVotes(),
-      new TransactionIdsAreNew(),
+      new TransactionIdsAreUnique(),
       this.locks,
       this.aborts,
       this.outcomes,
@@ -82,8 +82,8 @@ class Watchers {
 export class WatchedTransactions extends WatchedWorld {
   readonly host: SimulatedHost;
   readonly cluster: TransactionCluster;
-  readonly contents = new OneContent();
-  readonly #sessions = new SessionIdsAreNew();
+  readonly contents = new ReplicasAgree();
+  readonly #sessions = new SessionIdsAreUnique();
   readonly #program: Disposable;
   readonly #createWatchers: () => Watchers;
   #watchers: Watchers;
@@ -124,11 +124,11 @@ export class WatchedTransactions extends WatchedWorld {
     return this.nodes.slice(1);
   }
 
-  get decisions(): OneDecision {
+  get decisions(): DecisionAgreement {
     return this.#watchers.decisions;
   }
 
-  get outcomes(): FinalOutcomesStay {
+  get outcomes(): OutcomesAreFinal {
     return this.#watchers.outcomes;
   }
 

@@ -1,10 +1,10 @@
 import { twoPhaseCommitProgram } from '../../../machines/two-phase-commit/program.ts';
 import type { SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
 import { GroupDisks } from '../transactions/group-disks.ts';
-import { AnswersRestOnDecisions } from '../transactions/invariants/answers-rest-on-decisions.ts';
 import { CommitsHaveAllVotes } from '../transactions/invariants/commits-have-all-votes.ts';
-import { OneDecision } from '../transactions/invariants/one-decision.ts';
+import { DecisionAgreement } from '../transactions/invariants/decision-agreement.ts';
 import { ReadyKeysAreLocked } from '../transactions/invariants/ready-keys-are-locked.ts';
+import { ResponsesFollowDecisions } from '../transactions/invariants/responses-follow-decisions.ts';
 import {
   judgeTransactions,
   TIMES,
@@ -22,8 +22,8 @@ export const twoPhaseCommitModel: SmallProtocol = {
   judging: {
     tables: ['group'],
     judge: () => {
-      const answers = new AnswersRestOnDecisions();
-      const disks = new GroupDisks([new OneDecision(), new CommitsHaveAllVotes(), answers]);
+      const answers = new ResponsesFollowDecisions();
+      const disks = new GroupDisks([new DecisionAgreement(), new CommitsHaveAllVotes(), answers]);
       return judgeTransactions([disks], (id) => answers.reportedCommitted(id));
     },
   },

@@ -10,7 +10,7 @@ import {
   stateOf,
 } from '../../tools/simulation/search/abstraction.ts';
 import type { SimulatedProtocol } from '../../tools/simulation/system.ts';
-import { AnswersRestOnDecisions } from '../transactions/invariants/answers-rest-on-decisions.ts';
+import { ResponsesFollowDecisions } from '../transactions/invariants/responses-follow-decisions.ts';
 import {
   TRANSACTION_FAULTS,
   type TransactionProtocol,
@@ -22,7 +22,7 @@ const single: TransactionProtocol = {
   coordinator: 'single',
   settings: TWO_PHASE_COMMIT_RULE,
   invariants: () => {
-    const answers = new AnswersRestOnDecisions();
+    const answers = new ResponsesFollowDecisions();
     return { disks: [], groups: [answers], reportedCommitted: (id) => answers.reportedCommitted(id) };
   },
   roles: () => new TransactionRoles(['recover']),

@@ -70,7 +70,7 @@ export class EventualSystem implements ChaosSystem {
     const entries = new Map(JSON.parse(view) as [string, string][]);
     for (const [key, value] of this.#acknowledged)
       if (entries.get(key) !== value)
-        throw new Violation('what was acknowledged stays', `${key} is ${entries.get(key)}, not ${value}`);
+        throw new Violation('acknowledged writes survive', `${key} is ${entries.get(key)}, not ${value}`);
     assertOk('session guarantees', checkSessions(this.#recorder.history, LIMITS, { perKey: true }));
   }
 

@@ -74,10 +74,10 @@ export class TransactionSystem implements ChaosSystem {
     const lists = new Map((JSON.parse(store) as [string, string][]).map(([key, list]) => [key, parse(list)]));
     for (const [key, element] of this.#appended.ok)
       if (lists.get(key)?.includes(element) !== true)
-        throw new Violation('what is committed stays', `${element} is lost from ${key}`);
+        throw new Violation('committed transactions survive', `${element} is lost from ${key}`);
     for (const [key, element] of this.#appended.fail)
       if (lists.get(key)?.includes(element) === true)
-        throw new Violation('what is aborted did not happen', `${element} is in ${key}`);
+        throw new Violation('aborted transactions have no effect', `${element} is in ${key}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -52,7 +52,7 @@ export class VotesAreChosen implements AcceptorDiskListener, GroupDiskListener {
     this.#proposals.set(key, known);
     if (known.value !== value) {
       const description = `slot ${key}: ${[...known.by]} accepted ${known.value}, but ${disk} accepted ${value}`;
-      throw new Violation('one value a ballot', description);
+      throw new Violation('one value per ballot', description);
     }
     known.by.add(nodeOfDisk(disk));
     if (known.by.size >= this.#majority) this.#choose(slot, ballot, value, vote);
@@ -92,7 +92,7 @@ export class VotesAreChosen implements AcceptorDiskListener, GroupDiskListener {
     const chosen = this.#chosen.get(slot);
     if (chosen !== undefined && chosen.value !== value) {
       const description = `slot ${slot}: ${chosen.value} was chosen in ${chosen.ballot}, and ${value} in ${ballot}`;
-      throw new Violation('one vote a slot', description);
+      throw new Violation('one vote per slot', description);
     }
     this.#chosen.set(slot, { value, ballot });
     if (vote === undefined) return;

@@ -6,18 +6,18 @@ import { AcceptorDisks } from '../acceptor-disks.ts';
 import { BallotsAreUsedOnce } from './ballots-are-used-once.ts';
 import { checkCatchUp } from './decisions-are-applied.ts';
 import { DecisionsHaveVotes } from './decisions-have-votes.ts';
-import { checkRefusal } from './gaps-have-room.ts';
-import { OneBatchASlot } from './one-batch-a-slot.ts';
-import { PromisesAreWhole } from './promises-are-whole.ts';
-import { PromisesNeverGoBack } from './promises-never-go-back.ts';
+import { checkRefusal } from './full-acceptors-fill-gaps.ts';
+import { OneBatchPerSlot } from './one-batch-per-slot.ts';
+import { PromisesAreComplete } from './promises-are-complete.ts';
+import { PromisesAreMonotonic } from './promises-are-monotonic.ts';
 import { ReadsAreConfirmed } from './reads-are-confirmed.ts';
 import { ReadyStoresAreRestored } from './ready-stores-are-restored.ts';
 
 /** Connects the invariants of Multi-Paxos to the disks, and to the actions in which the roles make their claims. */
 export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): LogInvariants {
-  const agreement = new OneBatchASlot(nodes.length);
+  const agreement = new OneBatchPerSlot(nodes.length);
   const ballots = new BallotsAreUsedOnce();
-  const promises = new PromisesAreWhole(nodes.length);
+  const promises = new PromisesAreComplete(nodes.length);
   const votes = new DecisionsHaveVotes(nodes.length);
   const reads = new ReadsAreConfirmed(nodes.length);
   const stores = new ReadyStoresAreRestored();
@@ -51,7 +51,7 @@ export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): L
   });
 
   return {
-    disks: [new AcceptorDisks([new PromisesNeverGoBack(), ballots, agreement])],
+    disks: [new AcceptorDisks([new PromisesAreMonotonic(), ballots, agreement])],
     instruments: [claims],
     get decided() {
       return agreement.slots;

@@ -10,16 +10,16 @@ import { forRaft } from '../../shared/instruments.ts';
 import { LogHistory } from '../log-history.ts';
 import { ServerClaims } from '../server-claims.ts';
 import { ServerDisks } from '../server-disks.ts';
-import { AnswersRestOnDisk } from './answers-rest-on-disk.ts';
-import { CommittedEntriesStay } from './committed-entries-stay.ts';
-import { checkInForce } from './configuration-in-force.ts';
+import { CommittedEntriesAreRetained } from './committed-entries-are-retained.ts';
 import { ElectionSafety } from './election-safety.ts';
+import { checkLatestConfiguration } from './latest-configuration-applies.ts';
 import { LeaderCompleteness } from './leader-completeness.ts';
+import { OneAttemptPerTransfer } from './one-attempt-per-transfer.ts';
 import { watchChanges } from './one-change-at-a-time.ts';
-import { OneTryATransfer } from './one-try-a-transfer.ts';
 import { checkRemoved } from './removed-servers-do-not-disturb.ts';
+import { RepliesAreDurable } from './replies-are-durable.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
-import { TermsNeverGoBack } from './terms-never-go-back.ts';
+import { TermsAreMonotonic } from './terms-are-monotonic.ts';
 
 /** The actions in which a server uses its configuration or changes its log. */
 const CONFIGURED = [
@@ -45,9 +45,9 @@ export function raftInvariants(
   const elections = new ElectionSafety();
   const leaders = new LeaderCompleteness(history);
   const stateMachines = new StateMachineSafety(history);
-  const answers = new AnswersRestOnDisk(history);
-  const entries = new CommittedEntriesStay(history);
-  const transfers = new OneTryATransfer();
+  const answers = new RepliesAreDurable(history);
+  const entries = new CommittedEntriesAreRetained(history);
+  const transfers = new OneAttemptPerTransfer();
   const claims = new ServerClaims(history, runCheck);
   const instrument = forRaft((program) => {
     const { node } = program;
@@ -58,7 +58,7 @@ export function raftInvariants(
       elections.becameLeader(node, term, configurationOf(log));
       leaders.becameLeader(node, term, log);
     });
-    watch(CONFIGURED, ({ context }) => checkInForce(node, context.log, history));
+    watch(CONFIGURED, ({ context }) => checkLatestConfiguration(node, context.log, history));
     watch(['countVote'], ({ context, event }) => {
       if (event.type === 'voteReply') answers.voteArrives(senderOf(event), context.member, event.term);
     });
@@ -77,7 +77,7 @@ export function raftInvariants(
     });
   });
   return {
-    disks: [new ServerDisks([new TermsNeverGoBack(), history, entries, answers]), new StateDisks([entries])],
+    disks: [new ServerDisks([new TermsAreMonotonic(), history, entries, answers]), new StateDisks([entries])],
     instruments: [instrument, claims.instrument],
     get decided() {
       return history.commits;

@@ -55,7 +55,10 @@ export class FinalOutcomes {
   #opened(session: number, nonce: string): void {
     const first = this.#nonces.get(session) ?? nonce;
     if (first !== nonce)
-      throw new Violation('sessions are new', `session ${session} was opened for ${first} and for ${nonce}`);
+      throw new Violation(
+        'session ids are unique',
+        `session ${session} was opened for ${first} and for ${nonce}`,
+      );
     this.#nonces.set(session, nonce);
   }
 

@@ -40,7 +40,7 @@ export function allAnswered(clients: ClientHistories): Goal {
 export function allSettled(settle: Settle, clients: ClientHistories): Goal {
   const settledIn = ({ nodes }: WorldState) => violationIn(() => settle(nodes.map(({ view }) => view)));
   return {
-    name: 'all settles',
+    name: 'eventual quiescence',
     isReached(state) {
       if (!isQuiet(state)) return false;
       const settled = settledIn(state);
@@ -49,14 +49,14 @@ export function allSettled(settle: Settle, clients: ClientHistories): Goal {
       if (clients.explains(state.clients, settled)) return true;
       const found = 'value' in settled ? JSON.stringify(settled.value) : 'nothing';
       return new Violation(
-        'clients hear the truth',
+        'reported outcomes are correct',
         `the settled nodes hold ${found}, which contradicts the responses that clients received`,
       );
     },
     failureIn(state) {
       const settled = settledIn(state);
       const reason = typeof settled === 'string' ? settled : 'messages never stop';
-      return new Violation('all settles', `all faults have stopped, but ${reason}`);
+      return new Violation('eventual quiescence', `all faults have stopped, but ${reason}`);
     },
   };
 }

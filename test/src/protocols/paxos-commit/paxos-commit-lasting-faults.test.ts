@@ -211,6 +211,8 @@ describe('Paxos Commit when a leader returns after its successor has completed i
   it(`reports a wrong outcome if ${ABORTS_ENDED_GROUPS.what}`, async () => {
     await using world = await startedWorld({}, ABORTS_ENDED_GROUPS);
     const error = await previousLeaderReturns(world).catch((reason: unknown) => reason);
-    expect(String(error)).to.match(/clients hear the truth|has the opposite decision|one decision/);
+    expect(String(error)).to.match(
+      /reported outcomes are correct|has the opposite decision|agreement on the decision/,
+    );
   });
 });

@@ -120,7 +120,7 @@ describe('Paxos Commit in rare interleavings', () => {
     it(`violates agreement when ${what}, if ${bug.what}`, async () => {
       await using world = await startedWorld(bug);
       const error = await rejectionIfAny(run(world));
-      expect(String(error)).to.match(/one decision|has the opposite decision|one vote a slot/);
+      expect(String(error)).to.match(/agreement on the decision|has the opposite decision|one vote per slot/);
     });
   }
 });

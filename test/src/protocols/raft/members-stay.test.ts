@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { MembersStay } from '../../../../src/protocols/replicated-log/invariants/members-stay.ts';
+import { MembershipChangesPersist } from '../../../../src/protocols/replicated-log/invariants/membership-changes-persist.ts';
 import { Violation } from '../../../../src/tools/simulation/violation.ts';
 
-describe('MembersStay', () => {
+describe('MembershipChangesPersist', () => {
   it('requires the members of a completed change to remain, in any order', () => {
-    const members = new MembersStay();
+    const members = new MembershipChangesPersist();
     members.check(['0', '1']);
     members.changeRequested();
     members.ended(['0', '1', '2']);
@@ -13,7 +13,7 @@ describe('MembersStay', () => {
   });
 
   it('allows different members while another change is in flight, or after one was abandoned', () => {
-    const members = new MembersStay();
+    const members = new MembershipChangesPersist();
     members.changeRequested();
     members.changeRequested();
     members.ended(['0', '1', '2']);

@@ -38,7 +38,7 @@ const EXPOSED_BUGS: readonly (readonly [bug: string, world: SmallWorldSettings, 
   [
     'an acceptor accepts a ballot below its promise',
     { protocol: 'paxos', operations: 3, crashes: 0, cuts: 0 },
-    'promises never go back',
+    'promises are monotonic',
   ],
   [
     'a follower votes yes without recording READY (presume nothing)',
@@ -48,7 +48,7 @@ const EXPOSED_BUGS: readonly (readonly [bug: string, world: SmallWorldSettings, 
   [
     'the leader sends a decision without recording it (presume nothing)',
     { protocol: '2pc', operations: 1 },
-    'answers rest on decisions',
+    'responses follow decisions',
   ],
   ['a follower locks nothing (presume nothing)', { protocol: '2pc', operations: 1 }, 'ready keys are locked'],
   [
@@ -64,16 +64,16 @@ const EXPOSED_BUGS: readonly (readonly [bug: string, world: SmallWorldSettings, 
   [
     'an acceptor promises a ballot without recording it',
     { protocol: 'paxos-commit', operations: 1 },
-    'promises never go back',
+    'promises are monotonic',
   ],
   [
     'a follower proposes its vote without recording it',
     { protocol: 'paxos-commit', operations: 1 },
     'equal stores',
   ],
-  ['a write is acknowledged before the flush', { protocol: 'eventual' }, 'told writes are on disk'],
-  ['the version from the higher server always wins', { protocol: 'eventual' }, 'held versions are there'],
-  ['a lost receipt is never requested again', { protocol: 'eventual' }, 'all settles'],
+  ['a write is acknowledged before the flush', { protocol: 'eventual' }, 'acknowledged writes are durable'],
+  ['the version from the higher server always wins', { protocol: 'eventual' }, 'held versions are stored'],
+  ['a lost receipt is never requested again', { protocol: 'eventual' }, 'eventual quiescence'],
 ];
 
 /** Returns the counterexample, and checks that it is short enough to read. */
@@ -106,7 +106,7 @@ describe('exhaustive exploration of a small world', () => {
     const explored = await exploreSmallWorld({ ...settings, surprises: 1 });
     const { found } = explored;
     const story = counterexampleOf(explored);
-    expect(story?.violation?.invariant).to.equal('terms never go back');
+    expect(story?.violation?.invariant).to.equal('terms are monotonic');
     expect(story?.lines.length).to.be.at.most(3);
     expect(await replaySmallWorld(settings, found!.events)).to.deep.equal(found!.story);
     const fixed = await replaySmallWorld({ ...settings, instruments: [] }, found!.events);

@@ -34,7 +34,7 @@ describe('recording and replaying an experiment', () => {
   async function recordedViolation(): Promise<Trace> {
     for (let seed = 1; violating === undefined; seed++) {
       const trace = await recorded({ ...FAULTY, seed, instruments });
-      if (trace.outcome.violated && trace.outcome.invariant === 'one batch a slot') violating = trace;
+      if (trace.outcome.violated && trace.outcome.invariant === 'one batch per slot') violating = trace;
     }
     return violating;
   }
@@ -80,7 +80,7 @@ describe('recording and replaying an experiment', () => {
 
   it('reproduces a recorded violation', async () => {
     const trace = await recordedViolation();
-    expect(trace.outcome).to.deep.include({ violated: true, invariant: 'one batch a slot' });
+    expect(trace.outcome).to.deep.include({ violated: true, invariant: 'one batch per slot' });
     const replayed = await replay(trace, { instruments });
     expect(replayed).to.deep.include({ kind: 'same', outcome: trace.outcome });
   });
@@ -145,7 +145,7 @@ describe('recording and replaying an experiment', () => {
 
   it('replays as the same if the violation message was reworded, but not if the invariant differs', async () => {
     const trace = await recordedViolation();
-    const reworded = { violated: true, invariant: 'one batch a slot', message: 'other wording' } as const;
+    const reworded = { violated: true, invariant: 'one batch per slot', message: 'other wording' } as const;
     const replayed = await replay({ ...trace, outcome: reworded }, { instruments });
     expect(replayed).to.deep.include({ kind: 'same', outcome: trace.outcome });
 

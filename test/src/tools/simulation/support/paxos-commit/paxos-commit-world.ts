@@ -27,8 +27,8 @@ import {
   TentativeDecisions,
 } from '../../../../../../src/protocols/transactions/group-disks.ts';
 import { CommitsHaveAllVotes } from '../../../../../../src/protocols/transactions/invariants/commits-have-all-votes.ts';
-import { OneContent } from '../../../../../../src/protocols/transactions/invariants/one-content.ts';
-import { OneDecision } from '../../../../../../src/protocols/transactions/invariants/one-decision.ts';
+import { DecisionAgreement } from '../../../../../../src/protocols/transactions/invariants/decision-agreement.ts';
+import { ReplicasAgree } from '../../../../../../src/protocols/transactions/invariants/replicas-agree.ts';
 import { Violation } from '../../../../../../src/tools/simulation/violation.ts';
 import { type DiskListener, watchDisk } from '../../../../../../src/tools/simulation/watch/disk-watch.ts';
 import {
@@ -60,8 +60,8 @@ const OBSERVER: Address = addressOf(CLIENTS, 'observer');
 export class PaxosCommitWorld implements AsyncDisposable {
   readonly host: SimulatedHost;
   readonly nodes: readonly string[];
-  readonly decisions = new OneDecision();
-  readonly contents = new OneContent();
+  readonly decisions = new DecisionAgreement();
+  readonly contents = new ReplicasAgree();
   readonly votes: VotesAreChosen;
   readonly #tentative = new TentativeDecisions();
   readonly #disks: readonly DiskListener[];

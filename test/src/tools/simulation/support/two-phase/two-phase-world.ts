@@ -19,10 +19,10 @@ import type { TwoPhaseCommitSettings } from '../../../../../../machines/two-phas
 import type { Transaction } from '../../../../../../machines/two-phase-commit/transaction.ts';
 import { forTwoPhaseCommit } from '../../../../../../src/protocols/shared/instruments.ts';
 import { GroupDisks, storedOn } from '../../../../../../src/protocols/transactions/group-disks.ts';
-import { checkReportedOutcomes } from '../../../../../../src/protocols/transactions/invariants/clients-hear-the-truth.ts';
 import { CommitsHaveAllVotes } from '../../../../../../src/protocols/transactions/invariants/commits-have-all-votes.ts';
-import { OneContent } from '../../../../../../src/protocols/transactions/invariants/one-content.ts';
-import { OneDecision } from '../../../../../../src/protocols/transactions/invariants/one-decision.ts';
+import { DecisionAgreement } from '../../../../../../src/protocols/transactions/invariants/decision-agreement.ts';
+import { ReplicasAgree } from '../../../../../../src/protocols/transactions/invariants/replicas-agree.ts';
+import { checkReportedOutcomes } from '../../../../../../src/protocols/transactions/invariants/reported-outcomes-are-correct.ts';
 import { Violation } from '../../../../../../src/tools/simulation/violation.ts';
 import { watchDisk } from '../../../../../../src/tools/simulation/watch/disk-watch.ts';
 import {
@@ -55,8 +55,8 @@ const OBSERVER: Address = addressOf(CLIENTS, 'observer');
 /** A simulated two-phase commit cluster that checks every decision against the invariants. */
 export class TwoPhaseWorld implements AsyncDisposable {
   readonly host: SimulatedHost;
-  readonly decisions = new OneDecision();
-  readonly contents = new OneContent();
+  readonly decisions = new DecisionAgreement();
+  readonly contents = new ReplicasAgree();
   readonly #disks = [new GroupDisks([this.decisions, new CommitsHaveAllVotes()])];
   readonly attempts: Attempt[] = [];
   readonly #program: ReturnType<typeof instrumentedProgram>;
@@ -295,7 +295,7 @@ function isIdle(report: CoordinatorStatus | ParticipantStatus): boolean {
 }
 
 /** Checks that every client received an outcome, and that each outcome matches what was applied. */
-export function checkAttempts(attempts: readonly Attempt[], { applied }: OneContent): void {
+export function checkAttempts(attempts: readonly Attempt[], { applied }: ReplicasAgree): void {
   const reported = attempts.map(({ transaction, outcome }) => {
     const { writes = [] } = transaction;
     if (outcome === undefined) throw new Violation('every client is answered', JSON.stringify(transaction));

@@ -4,7 +4,7 @@ import { Violation } from '../../../tools/simulation/violation.ts';
  * After a membership change is reported as complete, the voters stay the same until another change is
  * requested. A change that timed out may still take effect until a later change completes.
  */
-export class MembersStay {
+export class MembershipChangesPersist {
   #inFlight = 0;
   #settled: readonly string[] | undefined;
 
@@ -22,7 +22,7 @@ export class MembersStay {
   check(voters: readonly string[]): void {
     if (this.#settled === undefined || show(voters) === show(this.#settled)) return;
     throw new Violation(
-      'members stay as they were changed',
+      'membership changes persist',
       `the voters were changed to ${show(this.#settled)}, but are now ${show(voters)}`,
     );
   }

@@ -4,7 +4,7 @@ import { formatId, type TransactionId } from '../../../../machines/two-phase-com
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 /** A transaction id always refers to the same transaction on all followers. */
-export class OneContent {
+export class ReplicasAgree {
   /** All transactions that any follower has applied. */
   readonly applied = new Map<TransactionId, Transaction>();
   readonly #serialized = new Map<TransactionId, string>();
@@ -44,7 +44,7 @@ export class OneContent {
       this.applied.set(id, transaction);
     } else if (known !== json) {
       throw new Violation(
-        'one content',
+        'replicas agree',
         `transaction ${formatId(id)} has two different contents: ${known} and ${json}`,
       );
     }

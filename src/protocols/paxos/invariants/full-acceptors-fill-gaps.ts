@@ -9,5 +9,8 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 export function checkRefusal({ node, accepted }: AcceptorContext, slot: Slot): void {
   const later = [...accepted.keys()].find((held) => held > slot);
   if (later === undefined) return;
-  throw new Violation('gaps have room', `${node} has no room for slot ${slot}, but holds slot ${later}`);
+  throw new Violation(
+    'full acceptors fill gaps',
+    `${node} has no room for slot ${slot}, but holds slot ${later}`,
+  );
 }

@@ -5,14 +5,14 @@ import { Violation } from '../../../tools/simulation/violation.ts';
  * A leader attempts each requested leadership transfer only once, even if the request is duplicated, because
  * commands are blocked during the attempt.
  */
-export class OneTryATransfer {
+export class OneAttemptPerTransfer {
   readonly #tried = new Set<string>();
 
   begins(leader: string, { term, number }: Order): void {
     const order = `${number} of term ${term}`;
     if (this.#tried.has(order))
       throw new Violation(
-        'one try a transfer',
+        'one attempt per transfer',
         `${leader} repeated the leadership transfer for request ${order}`,
       );
     this.#tried.add(order);

@@ -2,13 +2,13 @@ import type { Entry } from '../../../../machines/raft/log.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import type { ServerDiskListener } from '../server-disks.ts';
 
-const NAME = 'terms never go back';
+const NAME = 'terms are monotonic';
 
 /**
  * A server's term on disk never decreases, even across restarts. The server votes at most once per term and
  * stores no entry from a later term.
  */
-export class TermsNeverGoBack implements ServerDiskListener {
+export class TermsAreMonotonic implements ServerDiskListener {
   readonly #votes = new Map<string, { readonly term: number; readonly votedFor: string | undefined }>();
 
   voted(node: string, term: number, votedFor: string | undefined): void {

@@ -13,7 +13,7 @@ export interface AcceptedWrites {
  * Checks that a write is on its server's disk before it is acknowledged, and that it stays there. The journal
  * may drop a write only if the disks still hold it, or have a successor.
  */
-export class AcknowledgedWritesAreOnDisk implements ServerDiskListener {
+export class AcknowledgedWritesAreDurable implements ServerDiskListener {
   /** Keyed by the client's attachment and the number of its message. */
   readonly #accepted = new Map<string, AcceptedWrites>();
 
@@ -22,7 +22,7 @@ export class AcknowledgedWritesAreOnDisk implements ServerDiskListener {
     const name = `${attachment} ${number}`;
     if (this.#accepted.has(name))
       throw new Violation(
-        'a message is taken once',
+        'writes are applied once',
         `${node} accepted message ${number} of ${attachment} twice`,
       );
     this.#accepted.set(name, accepted);
@@ -33,7 +33,7 @@ export class AcknowledgedWritesAreOnDisk implements ServerDiskListener {
     const accepted = this.#accepted.get(`${attachment} ${number}`);
     if (accepted === undefined)
       throw new Violation(
-        'told writes are on disk',
+        'acknowledged writes are durable',
         `${node} acknowledged message ${number}, which it never accepted`,
       );
     const { origin, first, last } = accepted;
@@ -41,7 +41,7 @@ export class AcknowledgedWritesAreOnDisk implements ServerDiskListener {
     for (let counter = first; counter <= last; counter++) {
       if (ever.has(origin, counter)) continue;
       throw new Violation(
-        'told writes are on disk',
+        'acknowledged writes are durable',
         `${node} acknowledged ${origin}:${counter} before persisting it`,
       );
     }
@@ -56,7 +56,7 @@ export class AcknowledgedWritesAreOnDisk implements ServerDiskListener {
       const kept = versions.get(write.key) ?? [];
       if (kept.some((other) => other === write || follows(other, write))) continue;
       throw new Violation(
-        'told writes stay on disk',
+        'acknowledged writes are retained',
         `the journal of ${node} dropped ${nameOf(write)}, which is not in the store`,
       );
     }

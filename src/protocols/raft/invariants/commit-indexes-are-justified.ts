@@ -2,14 +2,14 @@ import { lastIndex, termAt } from '../../../../machines/raft/log.ts';
 import type { ServerContext } from '../../../../machines/raft/server-context.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
-const NAME = 'commit indexes are earned';
+const NAME = 'commit indexes are justified';
 
 /**
  * Checks one run of a server. Its commit index lies within its log and never decreases. While the server leads, the
  * index moves only to entries of its own term, because its followers take the index as a statement about the
  * leader's log (Raft thesis, section 3.6.2). For the same reason, a follower takes that statement only from its leader.
  */
-export class CommitIndexesAreEarned {
+export class CommitIndexesAreJustified {
   #commitIndex = 0;
   #leaderCommit = 0;
   #isLeading = false;

@@ -39,7 +39,7 @@ export class SessionPast {
     if (survivor !== undefined || !covers(clockOf(write), this.#order)) {
       const past = survivor === undefined ? JSON.stringify(this.#order) : nameOf(survivor);
       const details = `${this.#session} put ${nameOf(write)}, which does not follow its past ${past}`;
-      throw new Violation('writes follow their session', details);
+      throw new Violation('monotonic writes and writes follow reads', details);
     }
     this.#see(write);
   }
@@ -56,13 +56,16 @@ export class SessionPast {
     const later = [...seen].find((known) => follows(known, write));
     if (later !== undefined) {
       const details = `${this.#session} read ${nameOf(write)}, but depends on its successor ${nameOf(later)}`;
-      throw new Violation('no session is shown less', details);
+      throw new Violation('monotonic reads and read your writes', details);
     }
     if (deleted.has(write))
-      throw new Violation('no value returns', `${this.#session} read ${nameOf(write)} after it was deleted`);
+      throw new Violation(
+        'replaced values do not return',
+        `${this.#session} read ${nameOf(write)} after it was deleted`,
+      );
     if (seen.has(write) && latest !== write && !this.#deletesOf(latest!).some((one) => !follows(one, write)))
       throw new Violation(
-        'no value returns',
+        'replaced values do not return',
         `${this.#session} read ${nameOf(write)} again after ${nameOf(latest!)}`,
       );
     this.#see(write);
@@ -73,7 +76,7 @@ export class SessionPast {
     const survivor = [...this.#of(key).seen].find((put) => this.#deletesOf(put).length === 0);
     if (survivor !== undefined) {
       const details = `${this.#session} found no value for ${key}, but depends on ${nameOf(survivor)}`;
-      throw new Violation('no session is shown less', details);
+      throw new Violation('monotonic reads and read your writes', details);
     }
     this.deleted(key);
   }

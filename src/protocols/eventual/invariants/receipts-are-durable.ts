@@ -8,7 +8,7 @@ export function checkReceipt(node: string, receipt: Ranges, disk: ServerDisk): v
   if (missing.isEmpty) return;
   const ranges = JSON.stringify(missing.ranges);
   throw new Violation(
-    'receipts rest on the disk',
+    'receipts cover only durable writes',
     `${node} sent a receipt for ${ranges}, but has not persisted those writes`,
   );
 }

@@ -13,7 +13,7 @@ export type FinalOutcome = 'aborted' | 'unknown';
  * A transaction that was reported as aborted never commits. One that was reported as unknown commits only if all
  * followers had already voted, because only then does every read wait for its decision.
  */
-export class FinalOutcomesStay implements GroupDiskListener {
+export class OutcomesAreFinal implements GroupDiskListener {
   /** The reported outcomes, by the writes of their transactions. */
   readonly #outcomes = new Map<string, FinalOutcome>();
   /** The transactions that got a vote after their outcome was reported. */
@@ -38,7 +38,7 @@ export class FinalOutcomesStay implements GroupDiskListener {
       const outcome = this.#outcomes.get(json);
       if (outcome !== 'aborted' && !this.#votedLate.has(group + index)) continue;
       throw new Violation(
-        'final outcomes stay',
+        'outcomes are final',
         `${json} was reported as ${outcome}, but committed later as ${formatId(group + index)}`,
       );
     }

@@ -6,13 +6,13 @@ import type { StateDiskListener } from '../../replicated-log/state-disks.ts';
 import { type LogHistory, nameOf } from '../log-history.ts';
 import type { ServerDiskListener } from '../server-disks.ts';
 
-const NAME = 'committed entries stay';
+const NAME = 'committed entries are retained';
 
 /**
  * Only compaction removes a committed entry from a disk, and only if the state on that disk includes the
  * entry.
  */
-export class CommittedEntriesStay implements ServerDiskListener, StateDiskListener {
+export class CommittedEntriesAreRetained implements ServerDiskListener, StateDiskListener {
   readonly #history: LogHistory;
   readonly #applied = new Map<string, number>();
   readonly #entries = new Map<string, Map<number, number>>();

@@ -12,6 +12,6 @@ export function checkAcknowledged(
   for (const [member, { ever }] of others) {
     if (first > last || ever.has(origin, first, last)) continue;
     const details = `${node} counts ${origin}:${first}-${last} as acknowledged, but ${member} lacks one of those writes`;
-    throw new Violation('logs keep what others lack', details);
+    throw new Violation('write logs retain unacknowledged writes', details);
   }
 }

@@ -21,7 +21,7 @@ const BALLOTS_MAX = 4;
  * some node still reaches all followers. While a follower is down, transactions do not keep starting new
  * ballots.
  */
-export class OneFaultForLong implements AcceptorDiskListener {
+export class SingleFaultLiveness implements AcceptorDiskListener {
   #highest: Ballot = LOWEST_BALLOT;
   #ballots = 0;
 
@@ -62,7 +62,7 @@ export class OneFaultForLong implements AcceptorDiskListener {
     const ballots = this.#ballots - before;
     if (ballots > BALLOTS_MAX)
       throw new Violation(
-        'one fault for long',
+        'liveness under a single fault',
         `${ATTEMPTS} transactions used ${ballots} ballots while node ${missing} was down`,
       );
     await cluster.restart(missing);
@@ -74,6 +74,6 @@ async function expectCommit({ host, commit }: ExercisedCluster, situation: strin
   const untilMs = host.clock.now() + COMMIT_MS_MAX;
   while ((await commit()) !== undefined) {
     if (host.clock.now() > untilMs)
-      throw new Violation('one fault for long', `no transaction committed after ${situation}`);
+      throw new Violation('liveness under a single fault', `no transaction committed after ${situation}`);
   }
 }

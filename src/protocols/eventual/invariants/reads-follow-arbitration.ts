@@ -17,9 +17,9 @@ export function checkLast(writes: readonly Write[], shown: ReadonlyMap<string, u
     const winner = puts.find((put) => !puts.some((other) => winsOver(other, put)));
     if (winner?.value === shown.get(key)) continue;
     const details = `${key} has the value ${String(shown.get(key))}, but its latest writes are ${candidates.map(nameOf)}`;
-    throw new Violation('last by clock order', details);
+    throw new Violation('reads follow the arbitration order', details);
   }
   for (const key of shown.keys())
     if (!last.has(key))
-      throw new Violation('last by clock order', `${key} has a value, but was never written`);
+      throw new Violation('reads follow the arbitration order', `${key} has a value, but was never written`);
 }

@@ -42,6 +42,6 @@ export function checkReportedOutcomes(
   for (const [json, { committed, unknown, happened }] of counts) {
     if (happened >= committed && happened <= committed + unknown) continue;
     const reported = `${json} was reported ${committed} times as committed and ${unknown} times as unknown`;
-    throw new Violation('clients hear the truth', `${reported}, but was applied ${happened} times`);
+    throw new Violation('reported outcomes are correct', `${reported}, but was applied ${happened} times`);
   }
 }

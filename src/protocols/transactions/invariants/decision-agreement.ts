@@ -5,7 +5,7 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 import type { GroupDiskListener } from '../group-disks.ts';
 
 /** Atomicity: all nodes reach the same decision for a group of transactions and never change it. */
-export class OneDecision implements GroupDiskListener {
+export class DecisionAgreement implements GroupDiskListener {
   readonly #decisions = new Map<TransactionId, { readonly decision: string; readonly by: string }>();
 
   get groups(): number {
@@ -27,7 +27,7 @@ export class OneDecision implements GroupDiskListener {
     if (known === undefined) this.#decisions.set(group, { decision, by });
     else if (known.decision !== decision) {
       throw new Violation(
-        'one decision',
+        'agreement on the decision',
         `group ${formatId(group)}: ${known.by} ${known.decision}, but ${by} ${decision}`,
       );
     }

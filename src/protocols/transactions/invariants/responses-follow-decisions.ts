@@ -7,7 +7,7 @@ import type { GroupDiskListener } from '../group-disks.ts';
  * A commit is reported to a client only after the commit of the transaction's group is on disk, either as a
  * COMMIT record or, with presumed commit, as the removal of the BEGIN record.
  */
-export class AnswersRestOnDecisions implements GroupDiskListener {
+export class ResponsesFollowDecisions implements GroupDiskListener {
   readonly #committed = new Set<TransactionId>();
   /** The group of each transaction. */
   readonly #groups = new Map<TransactionId, TransactionId>();
@@ -26,7 +26,7 @@ export class AnswersRestOnDecisions implements GroupDiskListener {
     const group = this.#groups.get(id);
     if (group === undefined || !this.#committed.has(group))
       throw new Violation(
-        'answers rest on decisions',
+        'responses follow decisions',
         `${formatId(id)} was reported as committed before the decision was on disk`,
       );
   }

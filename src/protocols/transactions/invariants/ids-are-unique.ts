@@ -6,10 +6,10 @@ import { formatId, type TransactionId } from '../../../../machines/two-phase-com
 import { Violation } from '../../../tools/simulation/violation.ts';
 import type { GroupDiskListener } from '../group-disks.ts';
 
-const NAME = 'ids are new';
+const NAME = 'ids are unique';
 
 /** No two requests get the same session id. This holds across a restore, because clients keep their sessions. */
-export class SessionIdsAreNew {
+export class SessionIdsAreUnique {
   readonly #requests = new Map<number, string>();
 
   opened(client: Address, { session, nonce }: Opened): void {
@@ -22,7 +22,7 @@ export class SessionIdsAreNew {
 }
 
 /** All votes on a transaction id are votes on the same group, whether or not that group commits. */
-export class TransactionIdsAreNew implements GroupDiskListener {
+export class TransactionIdsAreUnique implements GroupDiskListener {
   readonly #groups = new Map<TransactionId, string>();
 
   recorded(disk: string, { group, kind, count, transactions }: JournalRecord): void {

@@ -18,7 +18,7 @@ function follow(routes: Routes, from: number, to: number): void {
     if (next === undefined || path.includes(next)) {
       const problem = next === undefined ? 'has no next hop' : `loops back to ${next}`;
       throw new Violation(
-        'routes lead there',
+        'routes reach their destination',
         `the route from ${from} to ${to} via ${path.join(', ')} ${problem}`,
       );
     }

@@ -2,14 +2,14 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 import type { ServerDiskListener } from '../server-disks.ts';
 import { nameOf, type Write, type WriteHistory } from '../write-history.ts';
 
-const NAME = 'one write a dot';
+const NAME = 'dots are unique';
 
 /**
  * Checks that each dot (origin and counter) identifies one write on all servers. A server must number its
  * writes without gaps or repeats, even across restarts. A server that has lost its journal starts counting
  * again under a new origin.
  */
-export class OneWriteADot implements ServerDiskListener {
+export class DotsAreUnique implements ServerDiskListener {
   readonly #history: WriteHistory;
 
   constructor(history: WriteHistory) {

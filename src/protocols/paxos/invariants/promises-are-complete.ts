@@ -16,7 +16,7 @@ interface PromiseMade {
  * A leader adopts a ballot only if a majority has promised it during this very attempt, and the leader knows every
  * pvalue that these acceptors held, or one of a higher ballot.
  */
-export class PromisesAreWhole {
+export class PromisesAreComplete {
   readonly #majority: number;
   /** The latest attempt of each leader. */
   readonly #attempts = new Map<string, { readonly ballot: Ballot; readonly promises: PromiseMade[] }>();
@@ -42,7 +42,7 @@ export class PromisesAreWhole {
     const whole = new Set(promises.filter((promise) => isKnown(promise, outcome)).map(({ node }) => node));
     if (whole.size >= this.#majority) return;
     throw new Violation(
-      'promises are whole',
+      'promises are complete',
       `${ballot.leader} adopted ballot ${nameOf(ballot)}, but has whole promises only from [${[...whole].join(', ')}]`,
     );
   }

@@ -4,7 +4,7 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 import { identityOf, nodeOfDisk } from '../../../tools/simulation/watch/disk-watch.ts';
 import type { AcceptorDiskListener, Incarnation } from '../acceptor-disks.ts';
 
-const NAME = 'one batch a slot';
+const NAME = 'one batch per slot';
 
 interface Vote extends Incarnation {
   readonly node: string;
@@ -24,7 +24,7 @@ interface Pvalue {
  * flushed, because nothing leaves the node until the flush completes. If the node crashes first, the batch
  * counts as never applied.
  */
-export class OneBatchASlot implements AcceptorDiskListener {
+export class OneBatchPerSlot implements AcceptorDiskListener {
   readonly #majority: number;
   readonly #pvalues = new Map<Slot, Map<string, Pvalue>>();
   readonly #chosen = new Map<Slot, string>();

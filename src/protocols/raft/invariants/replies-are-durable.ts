@@ -4,10 +4,10 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 import { type LogHistory, nameOf } from '../log-history.ts';
 import type { ServerDiskListener } from '../server-disks.ts';
 
-const NAME = 'answers rest on the disk';
+const NAME = 'replies are durable';
 
 /** A vote, an acknowledgement or a reported removal is on its sender's disk by the time it arrives. */
-export class AnswersRestOnDisk implements ServerDiskListener {
+export class RepliesAreDurable implements ServerDiskListener {
   readonly #history: LogHistory;
   readonly #votes = new Map<string, { readonly term: number; readonly votedFor: string | undefined }>();
 

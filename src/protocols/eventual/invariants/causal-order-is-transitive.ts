@@ -8,14 +8,14 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 import type { ServerDiskListener } from '../server-disks.ts';
 import { clockOf, follows, nameOf, type Write, type WriteHistory } from '../write-history.ts';
 
-const NAME = 'orders are transitive';
+const NAME = 'causal order is transitive';
 
 /**
  * Checks that a write that is ordered after another, or supersedes it, covers the corresponding clock of that write.
  * Otherwise the surviving versions would depend on the order in which writes arrive. Also checks that every write that a
  * clock refers to was persisted.
  */
-export class OrdersAreTransitive implements ServerDiskListener {
+export class CausalOrderIsTransitive implements ServerDiskListener {
   readonly #history: WriteHistory;
 
   constructor(history: WriteHistory) {

@@ -29,11 +29,14 @@ export function checkHeld(
       const superseded = kept.find((version) => !version.isTombstone && follows(write, version));
       if (superseded !== undefined) {
         const details = `${where} holds ${nameOf(write)}, but still stores ${nameOf(superseded)}`;
-        throw new Violation('superseded versions are gone', details);
+        throw new Violation('superseded versions are removed', details);
       }
       if (successors.some((other) => other === write || follows(other, write))) continue;
       const others = kept.length === 0 ? 'no version of that key' : `only ${kept.map(nameOf)}`;
-      throw new Violation('held versions are there', `${where} holds ${nameOf(write)}, but stores ${others}`);
+      throw new Violation(
+        'held versions are stored',
+        `${where} holds ${nameOf(write)}, but stores ${others}`,
+      );
     }
   }
 }

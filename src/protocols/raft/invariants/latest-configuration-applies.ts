@@ -2,13 +2,13 @@ import type { Log } from '../../../../machines/raft/log.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import { type LogHistory, nameOf } from '../log-history.ts';
 
-const NAME = 'the configuration in force';
+const NAME = 'the latest configuration applies';
 
 /**
  * Checks that a server uses the latest configuration in its log, whether or not it is committed (Raft thesis,
  * section 4.1).
  */
-export function checkInForce(
+export function checkLatestConfiguration(
   node: string,
   { base, entries, configurations }: Log,
   history: LogHistory,
