@@ -127,8 +127,8 @@ describe('a testbed with SSH and the packed package', () => {
       ['paxos', 'chat/bomb-after-one-p2a'],
       ['raft', 'chat/leader-cut-off'],
       ['2pc', 'two-phase-commit/a-follower-dies-after-its-vote-yes'],
-      ['2pc', 'paxos-commit/the-leader-dies-once-it-has-answered'],
-      ['eventual', 'eventual/a-killed-link-of-the-chain'],
+      ['2pc', 'paxos-commit/leader-crashes-after-responding'],
+      ['eventual', 'eventual/middle-of-a-chain-crashes'],
     ] as const)
       it(`prints the solution of ${fixture} on ${protocol}`, async () => {
         cpSync(new URL(`fixtures/${fixture}.test`, ROOT), project('fixture.test'));
