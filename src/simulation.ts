@@ -18,7 +18,7 @@ export {
   type DiskSettings,
   type DropReason,
   type EndReason,
-  type LifeEvent,
+  type IncarnationEvent,
   type NetworkSettings,
   type Pace,
   SimulatedHost,
@@ -29,7 +29,7 @@ export {
   type TraceRecord,
 } from '../actors/hosts/simulated/index.ts';
 export { SIMULATED_PROTOCOLS } from './protocols/index.ts';
-export type { SimulatedProtocolName, SmallProtocolName } from './tools/built-in-protocols.ts';
+export type { ProtocolModelName, SimulatedProtocolName } from './tools/built-in-protocols.ts';
 export {
   type Anomaly,
   BadHistoryError,
@@ -77,11 +77,11 @@ export {
   exploreSmallWorld,
   type FairEvents,
   type MakeClaim,
+  type ModelOperation,
+  type ModelSettings,
   type NamesByRole,
-  replaySmallWorld,
-  type SmallOperation,
-  type SmallProtocol,
-  type SmallWorldSettings,
+  type ProtocolModel,
+  replayModel,
   type WorldBounds,
   type WorldEvent,
 } from './tools/model-checker/index.ts';
@@ -89,21 +89,6 @@ export { type CheckProtocolOptions, checkProtocol } from './tools/simulation/che
 export { type ExperimentOptions, type ExperimentResult, experiment } from './tools/simulation/experiment.ts';
 export type { Fault } from './tools/simulation/faults/fault.ts';
 export type { FaultName, Strengths } from './tools/simulation/faults/index.ts';
-export { type DefinedProtocol, defineProtocol } from './tools/simulation/own-protocol/define-protocol.ts';
-export type {
-  AnyMessage,
-  Assumptions,
-  ClientExchange,
-  ClientOperation,
-  ClusterState,
-  Invariants,
-  PendingMessage,
-  Predicates,
-  ProtocolDefinition,
-  RoleActor,
-  WorkloadClient,
-} from './tools/simulation/own-protocol/definition.ts';
-export { BadProtocolError } from './tools/simulation/own-protocol/mistakes.ts';
 export { type RecordOptions, recordExperiment } from './tools/simulation/record.ts';
 export { type Divergence, type Replayed, type ReplayOptions, replay } from './tools/simulation/replay.ts';
 export {
@@ -116,6 +101,21 @@ export {
 } from './tools/simulation/simulated-cluster.ts';
 export type { Failure, Verdict } from './tools/simulation/swarm/examine.ts';
 export type { SimulatedProtocol, System, SystemOptions } from './tools/simulation/system.ts';
+export { type DefinedProtocol, defineProtocol } from './tools/simulation/user-protocol/define-protocol.ts';
+export type {
+  AnyMessage,
+  Assumptions,
+  ClientExchange,
+  ClientOperation,
+  ClusterState,
+  Invariants,
+  PendingMessage,
+  Predicates,
+  ProtocolDefinition,
+  RoleActor,
+  WorkloadClient,
+} from './tools/simulation/user-protocol/definition.ts';
+export { BadProtocolError } from './tools/simulation/user-protocol/mistakes.ts';
 export { Violation } from './tools/simulation/violation.ts';
 export type { ExperimentRecord } from './traces/experiment-record.ts';
 export {

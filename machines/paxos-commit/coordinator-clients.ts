@@ -102,7 +102,7 @@ export const actions = {
       type: 'opened',
       nonce: event.nonce,
       session,
-      life: incarnation,
+      incarnation,
       nextSlot,
       leadership: sessions.name,
     });

@@ -9,7 +9,7 @@ export interface Ballot {
    * The incarnation of that node, omitted if 0. A node that has lost its journal cannot find out which rounds it
    * has tried, so the round and the node alone would not be unique.
    */
-  readonly life?: number;
+  readonly incarnation?: number;
 }
 
 /** A ballot that is lower than every ballot that a leader can own. */
@@ -21,7 +21,7 @@ export const LOWEST_BALLOT: Ballot = { round: 0, leader: '' };
  */
 export function compareBallots(a: Ballot, b: Ballot): number {
   if (a.round !== b.round) return a.round - b.round;
-  if (a.leader === b.leader) return (a.life ?? 0) - (b.life ?? 0);
+  if (a.leader === b.leader) return (a.incarnation ?? 0) - (b.incarnation ?? 0);
   return a.leader < b.leader ? -1 : 1;
 }
 
@@ -30,13 +30,13 @@ export function highestBallot(a: Ballot, b: Ballot): Ballot {
 }
 
 /** Returns a ballot for an incarnation of `leader` that is higher than `seen`. */
-export function ballotAbove(seen: Ballot, leader: string, life = 0): Ballot {
-  return { round: seen.round + 1, leader, ...(life > 0 && { life }) };
+export function ballotAbove(seen: Ballot, leader: string, incarnation = 0): Ballot {
+  return { round: seen.round + 1, leader, ...(incarnation > 0 && { incarnation }) };
 }
 
 /** Returns a ballot's unique name, such as `7.a`, or `7.a#1` after node `a` has lost its journal. */
-export function nameOf({ round, leader, life }: Ballot): string {
-  return life === undefined ? `${round}.${leader}` : `${round}.${leader}#${life}`;
+export function nameOf({ round, leader, incarnation }: Ballot): string {
+  return incarnation === undefined ? `${round}.${leader}` : `${round}.${leader}#${incarnation}`;
 }
 
 /** A position in the sequence of commands, starting at 1. */

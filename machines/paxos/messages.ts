@@ -57,19 +57,27 @@ export type P2b = Incarnations & { readonly type: 'p2b'; readonly ballot: Ballot
 export type ReadCheck = { readonly type: 'readCheck'; readonly ballot: Ballot; readonly round: number };
 export type ReadAck = { readonly type: 'readAck'; readonly ballot: Ballot; readonly round: number };
 
-// Messages between an acceptor that has lost its journal and the other acceptors. `life` is an acceptor's
-// incarnation: the number of times it has lost its journal.
+// Messages between an acceptor that has lost its journal and the other acceptors. An acceptor's
+// incarnation is the number of times it has lost its journal.
 
 /**
  * Asks for the latest incarnation of the sender that the receiver knows. The nonce distinguishes the replies
  * from those to an earlier recovery.
  */
-export type AskLife = { readonly type: 'askLife'; readonly nonce: number };
-export type KnownLife = { readonly type: 'knownLife'; readonly nonce: number; readonly life: number };
+export type AskIncarnation = { readonly type: 'askIncarnation'; readonly nonce: number };
+export type KnownIncarnation = {
+  readonly type: 'knownIncarnation';
+  readonly nonce: number;
+  readonly incarnation: number;
+};
 /**
  * Announces the sender's new incarnation. The receiver persists it and replies with a {@link Recollection}.
  */
-export type Readmit = Paged & { readonly type: 'readmit'; readonly nonce: number; readonly life: number };
+export type Readmit = Paged & {
+  readonly type: 'readmit';
+  readonly nonce: number;
+  readonly incarnation: number;
+};
 /**
  * The sender's promise and a page of its accepted pvalues. Slots below `floor` are decided and no longer
  * kept.
@@ -82,14 +90,20 @@ export type Recollection = Incarnations &
     readonly floor: Slot;
   };
 
-/** The acceptors that have recorded the number `life` for a node, each with the incarnation in which it said so. */
-export type Recorders = { readonly life: number; readonly nodes: Readonly<Record<string, number>> };
+/** The acceptors that have recorded `incarnation` for a node, each with the incarnation in which it said so. */
+export type Recorders = { readonly incarnation: number; readonly nodes: Readonly<Record<string, number>> };
 /**
  * Asks the receiver to persist these incarnations, and to reply with those it knows (acceptor-renumbering.ts). The
  * reply echoes `recorders`.
  */
-export type CompareLives = Incarnations & { readonly type: 'compareLives'; readonly recorders?: Recorders };
-export type Lives = Incarnations & { readonly type: 'lives'; readonly recorders?: Recorders };
+export type CompareIncarnations = Incarnations & {
+  readonly type: 'compareIncarnations';
+  readonly recorders?: Recorders;
+};
+export type IncarnationsReport = Incarnations & {
+  readonly type: 'incarnations';
+  readonly recorders?: Recorders;
+};
 
 // Messages to and from the acceptor within one node.
 
@@ -101,7 +115,7 @@ export type Recovered = {
   readonly type: 'recovered';
   readonly ballot: Ballot;
   readonly floor: Slot;
-  readonly life: number;
+  readonly incarnation: number;
 };
 
 /**
@@ -185,12 +199,12 @@ export type AcceptorMessage =
   | ReadCheck
   | Collect
   | Applied
-  | AskLife
-  | KnownLife
+  | AskIncarnation
+  | KnownIncarnation
   | Readmit
   | Recollection
-  | CompareLives
-  | Lives
+  | CompareIncarnations
+  | IncarnationsReport
   | Probe
   | ProbeReply
   | ReadConfirmed;

@@ -111,7 +111,7 @@ export const program: LoadProgram = async (world, options) => {
           floor: records.floor,
           isFirstLeader: isNew && node === nodes[0],
           hasLostJournal,
-          life: records.life,
+          incarnation: records.incarnation,
         } satisfies LeaderInput,
       },
       ...programs.start,

@@ -59,7 +59,7 @@ export function isJoint({ nextVoters }: Configuration): boolean {
 export type Target = Pick<Configuration, 'voters' | 'learners'>;
 
 /**
- * Returns the target of a leader that has no order. It completes the replacement of voters that lost their journals, and
+ * Returns the target of a leader that has no request. It completes the replacement of voters that lost their journals, and
  * keeps the other learners, because an administrator may yet complete their admission.
  */
 export function defaultTarget(configuration: Configuration): Target {

@@ -155,7 +155,7 @@ export const actions = {
     context.leaseUntilMs = Number.NEGATIVE_INFINITY;
     context.hasSentTimeoutNow = false;
     context.transferTo = undefined;
-    context.order = 0;
+    context.request = 0;
     context.transfer = undefined;
     context.target = undefined;
     context.readmissions.clear();

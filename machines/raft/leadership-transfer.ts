@@ -15,14 +15,14 @@ import {
 export const actions = {
   beginTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    context.order = event.order.number;
+    context.request = event.request.number;
     context.transferTo = successorOf(context, event.to);
     context.transfer = 'underWay';
   },
 
   refuseTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
-    context.order = event.order.number;
+    context.request = event.request.number;
     context.transfer = 'unheard';
   },
 
@@ -61,10 +61,10 @@ export const actions = {
 };
 
 export const guards = {
-  /** True if the order was already executed or is addressed to the leader of another term. */
-  isRepeatedOrder: ({ context, event }: Arguments) =>
+  /** True if the request was already executed or is addressed to the leader of another term. */
+  isRepeatedRequest: ({ context, event }: Arguments) =>
     event.type === 'transferLeadership' &&
-    (event.order.term !== context.term || event.order.number <= context.order),
+    (event.request.term !== context.term || event.request.number <= context.request),
   /**
    * Commands are blocked during a transfer, so a transfer must not start if the successor is down or
    * unreachable.

@@ -25,15 +25,15 @@ import { type Arguments, hasVote, isActive, type OnlyContext, type ServerContext
  */
 export const actions = {
   /**
-   * Sets the target. This is idempotent, because the administrator repeats the order until the status
+   * Sets the target. This is idempotent, because the administrator repeats the request until the status
    * shows that it is complete.
    */
   setMembers({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'setMembers');
-    const { voters, learners = [], order } = event;
+    const { voters, learners = [], request } = event;
     // Without voters the configuration could never be changed again.
     if (voters.length === 0) return [];
-    if (order !== undefined) context.order = order.number;
+    if (request !== undefined) context.request = request.number;
     const current = configurationOf(context.log);
     const all = membersOf(current);
     context.target = {
@@ -57,17 +57,19 @@ export const actions = {
 };
 
 export const guards = {
-  /** Rejects an order that arrives late, because it would undo a newer order or a change that has completed since. */
-  isCurrentOrder: ({ context, event }: Arguments) => {
+  /** Rejects a request that arrives late, because it would undo a newer request or a change that has completed since. */
+  isCurrentRequest: ({ context, event }: Arguments) => {
     if (event.type !== 'setMembers') return false;
-    const { term, order, log } = context;
-    if (event.order === undefined) return configurationIndex(log) === 0;
-    if (event.order.term !== term || event.order.number < order) return false;
+    const { term, request, log } = context;
+    if (event.request === undefined) return configurationIndex(log) === 0;
+    if (event.request.term !== term || event.request.number < request) return false;
     const { basis } = event;
     if (basis === undefined) return true;
     const current = configurationOf(log);
     return (
-      basis.order === order && !isJoint(current) && areSame(current.voters.map(nodeOfMember), basis.voters)
+      basis.request === request &&
+      !isJoint(current) &&
+      areSame(current.voters.map(nodeOfMember), basis.voters)
     );
   },
 };
@@ -226,9 +228,9 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
       ...(target && { target }),
       ...(removed.length > 0 && { removed }),
     },
-    // Report no order until the leader has committed in its term, because entries from an earlier order may
+    // Report no request until the leader has committed in its term, because entries from an earlier request may
     // still be committed.
-    order: commitIndex >= context.termStartIndex ? context.order : 0,
+    request: commitIndex >= context.termStartIndex ? context.request : 0,
     ...(transfer === undefined ? {} : { transfer }),
     open: lastIndex(log) - commitIndex,
     pending: pending.chunks.length,

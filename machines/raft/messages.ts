@@ -155,20 +155,20 @@ export type Welcome = {
 /** Instructs the receiver to start an election immediately (section 3.10). */
 export type TimeoutNow = { readonly type: 'timeoutNow'; readonly term: number };
 
-// Orders from the cluster administrator, which repeats each order until the status shows that it is complete.
+// Requests from the cluster administrator, which repeats each request until the status shows that it is complete.
 
 /**
- * Identifies an administrator's order. An order is addressed to the leader of one term and has a higher
- * number than all earlier orders. A duplicate that arrives after a later order is ignored, because it would
- * undo that order.
+ * Identifies an administrator's request. A request is addressed to the leader of one term and has a higher
+ * number than all earlier requests. A duplicate that arrives after a later request is ignored, because it would
+ * undo that request.
  */
-export interface Order {
+export interface RequestId {
   readonly term: number;
   readonly number: number;
 }
 
 /**
- * Makes the given nodes the voters (chapter 4). Without `order`, the message is accepted only if the
+ * Makes the given nodes the voters (chapter 4). Without `request`, the message is accepted only if the
  * configuration has never changed.
  */
 export type SetMembers = {
@@ -176,21 +176,21 @@ export type SetMembers = {
   readonly voters: readonly string[];
   /** The learners that remain learners. The leader removes all others that are not in `voters`. */
   readonly learners?: readonly string[];
-  readonly order?: Order;
+  readonly request?: RequestId;
   /**
-   * The leader's last order and its voters, as the administrator saw them. The leader ignores the message if either has
+   * The leader's last request and its voters, as the administrator saw them. The leader ignores the message if either has
    * changed since, because it could undo the change of another administrator.
    */
-  readonly basis?: { readonly order: number; readonly voters: readonly string[] };
+  readonly basis?: { readonly request: number; readonly voters: readonly string[] };
 };
 /**
  * Transfers leadership to the voter `to`, or by default to the most up-to-date voter (section 3.10). Each
- * order is attempted only once, because commands are blocked during a transfer.
+ * request is attempted only once, because commands are blocked during a transfer.
  */
 export type TransferLeadership = {
   readonly type: 'transferLeadership';
   readonly to: string | undefined;
-  readonly order: Order;
+  readonly request: RequestId;
 };
 
 // Messages between the server and the replica of one node.

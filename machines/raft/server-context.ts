@@ -136,9 +136,9 @@ export interface ServerContext {
   hasSentTimeoutNow: boolean;
   /** The successor, while a leadership transfer is in progress. */
   transferTo: Member | undefined;
-  /** The highest number of an administrator order accepted in this term. */
-  order: number;
-  /** The outcome of the last order to transfer leadership. */
+  /** The highest number of an administrator request accepted in this term. */
+  request: number;
+  /** The outcome of the last request to transfer leadership. */
   transfer: LeaderStatus['transfer'];
   /** The members that `reconfigure` works towards. */
   target: Target | undefined;
@@ -211,7 +211,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     leaseUntilMs: Number.NEGATIVE_INFINITY,
     hasSentTimeoutNow: false,
     transferTo: undefined,
-    order: 0,
+    request: 0,
     transfer: undefined,
     target: undefined,
     readmissions: new Map(),

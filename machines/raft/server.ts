@@ -233,7 +233,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
             no: {
               on: {
                 transferLeadership: [
-                  { guard: 'isRepeatedOrder' },
+                  { guard: 'isRepeatedRequest' },
                   { guard: 'isSuccessorActive', target: 'toSuccessor', actions: 'beginTransfer' },
                   { actions: 'refuseTransfer' },
                 ],
@@ -248,7 +248,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
       },
       on: {
         propose: { actions: 'enqueueProposal' },
-        setMembers: { guard: 'isCurrentOrder', actions: 'setMembers' },
+        setMembers: { guard: 'isCurrentRequest', actions: 'setMembers' },
         forgot: { guard: 'isCurrentTerm', actions: ['replaceMember', 'reconfigure'] },
         appendPending: { actions: 'appendPending' },
         outdated: { guard: 'isNewerTerm', target: '#server.follower.following', actions: 'adoptTerm' },

@@ -9,8 +9,8 @@ import type { TransactionId } from './transaction-id.ts';
 // response. Requests are idempotent. If the runtime responds with `refused`, the node is overloaded and the
 // client should retry later.
 //
-// In field names, "leader" is the coordinator's node and "follower" is a participant's node. `life` is the
-// leader's incarnation number, which increases with each start.
+// In field names, "leader" is the coordinator's node and "follower" is a participant's node. `incarnation` is the
+// leader's, and increases with each start.
 
 /** The role on the leader that accepts commit requests. */
 export const COORDINATOR = 'coordinator';
@@ -30,7 +30,7 @@ export type Opened = {
   readonly type: 'opened';
   readonly nonce: string;
   readonly session: number;
-  readonly life: number;
+  readonly incarnation: number;
   /**
    * The first Paxos slot that is not yet assigned to a group. Only a replicated coordinator sets this field.
    */
@@ -134,7 +134,7 @@ export type StatusRequest = { readonly type: 'status'; readonly id: number };
 export type CoordinatorStatus = {
   readonly type: 'coordinatorStatus';
   readonly id: number;
-  readonly life: number;
+  readonly incarnation: number;
   /** The nodes that vote. A node that is new or has lost its journal automatically asks to join them. */
   readonly followers: readonly string[];
   /**

@@ -24,13 +24,13 @@ import type { SequentialModel } from '../tools/checks/linearizability/sequential
 import { clusterOptionsIn } from '../tools/scenario/open-cluster.ts';
 import { rejectOnAbort } from '../tools/scenario/run-script.ts';
 import { CLIENTS_DEFAULT } from '../tools/simulation/experiment-defaults.ts';
-import type { ProtocolDefinition } from '../tools/simulation/own-protocol/definition.ts';
+import type { ProtocolDefinition } from '../tools/simulation/user-protocol/definition.ts';
 import {
   defaultSizeOf,
   loadDefinedProtocol,
   programOf,
-} from '../tools/simulation/own-protocol/load-protocol.ts';
-import { BadProtocolError } from '../tools/simulation/own-protocol/mistakes.ts';
+} from '../tools/simulation/user-protocol/load-protocol.ts';
+import { BadProtocolError } from '../tools/simulation/user-protocol/mistakes.ts';
 import { nameOfInput, readInput } from './input.ts';
 import type { NetworkArguments } from './network-arguments.ts';
 import { networkOptionsOf } from './network-arguments.ts';

@@ -8,7 +8,7 @@ import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exi
 import { versionOfPackage } from '../support/version.ts';
 import { BadHistoryError } from '../tools/checks/history.ts';
 import { BadScenarioError } from '../tools/scenario/errors.ts';
-import { isMistake } from '../tools/simulation/own-protocol/mistakes.ts';
+import { isMistake } from '../tools/simulation/user-protocol/mistakes.ts';
 import { BadTraceError, NotReplayableError } from '../traces/errors.ts';
 import { exitOnClosedOutput } from './closed-output.ts';
 /**

@@ -127,8 +127,8 @@ export class Cluster extends NodeGroup {
         return this.#unanswered(what, timeoutMs);
       },
       setMembers: (leader, message) => this.#observer.sendToLeaderRole(leader, message),
-      transferLeadership: (leader, to, order) => {
-        const message: TransferLeadership = { type: 'transferLeadership', to, order };
+      transferLeadership: (leader, to, request) => {
+        const message: TransferLeadership = { type: 'transferLeadership', to, request };
         this.#observer.sendToLeaderRole(leader, message);
       },
     });

@@ -16,11 +16,11 @@ export const SIMULATED_PROTOCOL_NAMES = [...CLUSTER_PROTOCOL_NAMES, 'actors'] as
 export type SimulatedProtocolName = (typeof SIMULATED_PROTOCOL_NAMES)[number];
 
 /** The model checker also has a model of Raft with a change of its members. */
-export const SMALL_PROTOCOL_NAMES = [...CLUSTER_PROTOCOL_NAMES, 'raft-members'] as const;
+export const PROTOCOL_MODEL_NAMES = [...CLUSTER_PROTOCOL_NAMES, 'raft-members'] as const;
 /** The name of a built-in protocol that the model checker can explore. */
-export type SmallProtocolName = (typeof SMALL_PROTOCOL_NAMES)[number];
+export type ProtocolModelName = (typeof PROTOCOL_MODEL_NAMES)[number];
 
-const MODULES: Readonly<Record<SimulatedProtocolName | SmallProtocolName, string>> = {
+const MODULES: Readonly<Record<SimulatedProtocolName | ProtocolModelName, string>> = {
   paxos: 'paxos/definition',
   raft: 'raft/definition',
   'raft-members': 'raft/members-definition',

@@ -32,7 +32,7 @@ export interface ShortRun {
  * Marks the start of a fault injection, which occurs `waitMs` and then `steps` events after the previous
  * injection.
  */
-export interface StrikeEvent {
+export interface InjectionEvent {
   readonly event: 'strike';
   /** The name of the fault or of an experiment step, or `nothing` if no enabled fault has any injections. */
   readonly fault: string;
@@ -45,7 +45,7 @@ export interface StrikeEvent {
 }
 
 /** Marks the end of a fault injection. */
-export interface StruckEvent {
+export interface InjectedEvent {
   readonly event: 'struck';
   /** The random numbers that the injection drew. */
   readonly draws: readonly number[];
@@ -57,7 +57,7 @@ export interface CalmEvent {
   readonly powerFails: boolean;
 }
 
-export type FaultEvent = BeginEvent | StrikeEvent | StruckEvent | CalmEvent;
+export type FaultEvent = BeginEvent | InjectionEvent | InjectedEvent | CalmEvent;
 
 /**
  * One event of an experiment. The same seed produces byte-identical records when they are serialized as JSON.
@@ -65,34 +65,34 @@ export type FaultEvent = BeginEvent | StrikeEvent | StruckEvent | CalmEvent;
 export type ExperimentRecord = TraceRecord | At<FaultEvent> | At<RaceStepEvent>;
 
 /** A fault injection and the random numbers that it drew. */
-export interface RecordedStrike extends Omit<StrikeEvent, 'event'> {
+export interface RecordedInjection extends Omit<InjectionEvent, 'event'> {
   readonly draws: readonly number[];
 }
 
 /** All faults injected in an experiment. */
 export interface RecordedFaults {
-  readonly strikes: readonly RecordedStrike[];
+  readonly strikes: readonly RecordedInjection[];
   /** The end of the fault phase, or undefined if the experiment stopped earlier. */
   readonly calm: CalmEvent | undefined;
   /** The injections after the end of the fault phase. */
-  readonly afterwards: readonly RecordedStrike[];
+  readonly afterwards: readonly RecordedInjection[];
 }
 
 /** Extracts the injected faults from the events of an experiment. */
 export function recordedFaultsIn(records: Iterable<ExperimentRecord | FaultEvent>): RecordedFaults {
-  const strikes: RecordedStrike[] = [];
-  const afterwards: RecordedStrike[] = [];
+  const injections: RecordedInjection[] = [];
+  const afterwards: RecordedInjection[] = [];
   let calm: CalmEvent | undefined;
-  let started: StrikeEvent | undefined;
+  let started: InjectionEvent | undefined;
   for (const record of records) {
     if (record.event === 'strike') started = record;
     else if (record.event === 'calm') calm = record;
     else if (record.event === 'struck' && started !== undefined) {
       const { fault, kind, waitMs, steps, isAtStart } = started;
-      const strike = { fault, kind, waitMs, steps, ...(isAtStart && { isAtStart }), draws: record.draws };
-      (calm === undefined ? strikes : afterwards).push(strike);
+      const injection = { fault, kind, waitMs, steps, ...(isAtStart && { isAtStart }), draws: record.draws };
+      (calm === undefined ? injections : afterwards).push(injection);
       started = undefined;
     }
   }
-  return { strikes, calm, afterwards };
+  return { strikes: injections, calm, afterwards };
 }

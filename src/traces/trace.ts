@@ -30,6 +30,7 @@ export interface SimulatedRun {
    */
   readonly nodes?: number;
   readonly faults?: Strengths;
+  /** The duration of the fault phase: the option `faultPhaseMs`. */
   readonly stormMs?: number;
   readonly settings?: Readonly<Record<string, unknown>>;
 }

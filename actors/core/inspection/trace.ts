@@ -109,7 +109,7 @@ export interface TraceOptions {
 }
 
 /** A node's start, crash or membership event, with all the fields that a simulation provides. */
-export type LifeEvent = Required<Extract<NodeEvent, { readonly event: 'start' | 'crash' | 'member' }>>;
+export type IncarnationEvent = Required<Extract<NodeEvent, { readonly event: 'start' | 'crash' | 'member' }>>;
 
 /** Any trace event: the events of all hosts, followed by the events that only a simulation reports. */
 export type TraceEvent =

@@ -12,7 +12,7 @@ export type {
   DiskName,
   DropReason,
   EndReason,
-  LifeEvent,
+  IncarnationEvent,
   TraceEvent,
   TraceRecord,
 } from '../../core/inspection/trace.ts';

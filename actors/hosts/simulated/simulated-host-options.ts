@@ -1,6 +1,6 @@
 import type { Envelope } from '../../core/address.ts';
 import { HOST_RULES, type HostOptions } from '../../core/host.ts';
-import type { LifeEvent, TraceRecord } from '../../core/inspection/trace.ts';
+import type { IncarnationEvent, TraceRecord } from '../../core/inspection/trace.ts';
 import type { WorkerContext, WorkerProgram, WorkerReference } from '../../core/worker.ts';
 import type { KeepsDone } from '../../core/world.ts';
 import { JOURNAL_KINDS, type JournalKind } from '../../storage/memory.ts';
@@ -46,7 +46,7 @@ export interface SimulatedHostOptions extends HostOptions {
    * Called when a node starts, crashes, or is added or removed, with the error that it threw, if any. Unlike
    * `trace`, this has no overhead.
    */
-  readonly onLife?: (event: LifeEvent, error?: unknown) => void;
+  readonly onIncarnation?: (event: IncarnationEvent, error?: unknown) => void;
   /** Whether a duplicate never arrives before its original, so that it overtakes no earlier frame. Defaults to false. */
   readonly ordersDuplicates?: boolean;
   /** Whether the network keeps the last frames, so that `repeatFrame` can send them again. Defaults to false. */
@@ -97,7 +97,7 @@ export const SIMULATED_HOST_RULES = required(
   optionsOf<SimulatedHostOptions>({
     ...HOST_RULES,
     ...WORLD_RULES,
-    onLife: callback,
+    onIncarnation: callback,
     ordersDuplicates: flag,
     keepsFrames: flag,
     traffic: object,

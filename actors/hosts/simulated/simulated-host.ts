@@ -3,7 +3,13 @@ import { CLIENTS, type Host, type HostHandlers, type LinkDirection } from '../..
 import { endOf, type InspectionEvent } from '../../core/inspection/inspection.ts';
 import type { NodeContents } from '../../core/inspection/probe.ts';
 import type { NodeTally } from '../../core/inspection/tally.ts';
-import type { DiskName, EndReason, LifeEvent, TraceEvent, TraceRecord } from '../../core/inspection/trace.ts';
+import type {
+  DiskName,
+  EndReason,
+  IncarnationEvent,
+  TraceEvent,
+  TraceRecord,
+} from '../../core/inspection/trace.ts';
 import type { ActorSelection, ActorView, NodeResponses } from '../../core/inspection/views.ts';
 import { loadWorker } from '../../core/load-worker.ts';
 import type { MessageTypes, NodeState } from '../../core/node.ts';
@@ -588,10 +594,10 @@ export class SimulatedHost implements Host {
     };
   }
 
-  #reportLifecycle(event: LifeEvent, error?: unknown): void {
+  #reportLifecycle(event: IncarnationEvent, error?: unknown): void {
     this.#idleSkip?.noteChange();
     if (event.event === 'crash') this.#inspector?.(endOf(event.node));
-    this.#options.onLife?.(event, error);
+    this.#options.onIncarnation?.(event, error);
     this.#trace?.(event);
   }
 

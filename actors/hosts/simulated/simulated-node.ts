@@ -1,6 +1,12 @@
 import type { Quiet } from '../../core/idle-watch.ts';
 import type { InspectionEvent } from '../../core/inspection/inspection.ts';
-import type { DiskName, EndReason, LifeEvent, StateChange, TraceEvent } from '../../core/inspection/trace.ts';
+import type {
+  DiskName,
+  EndReason,
+  IncarnationEvent,
+  StateChange,
+  TraceEvent,
+} from '../../core/inspection/trace.ts';
 import { Node } from '../../core/node.ts';
 import type { NodeWorker, WorkerReference } from '../../core/worker.ts';
 import type { Alarm, Cancel, Clock, KeepsDone, Random, TurnStep, World } from '../../core/world.ts';
@@ -40,7 +46,7 @@ interface SimulatedNodeOptions {
   readonly interrupted: () => void;
   readonly warn: (error: Error) => void;
   readonly inspector: () => ((event: InspectionEvent) => void) | undefined;
-  readonly reportLifecycle: (event: LifeEvent, error?: unknown) => void;
+  readonly reportLifecycle: (event: IncarnationEvent, error?: unknown) => void;
   readonly onTurn: ((node: string) => void) | undefined;
   readonly keepsDone: KeepsDone | undefined;
   readonly checkLocal: World['checkLocal'];

@@ -14,7 +14,7 @@ type TraceListener = (record: At<NodeEvent>) => void;
 export interface CurrentState {
   /** The last crash of each node that is down. */
   readonly crashes: readonly NodeEvent[];
-  readonly running: readonly { readonly node: string; readonly life: number }[];
+  readonly running: readonly { readonly node: string; readonly incarnation: number }[];
   readonly links: readonly {
     readonly from: string;
     readonly to: string;
@@ -75,10 +75,10 @@ export class HostTrace {
     const atMs = this.#own.now();
     const emit = (event: NodeEvent) => isolated({ atMs, ...event });
     for (const event of [...brokenLinks(current.links), ...current.crashes]) emit(event);
-    for (const { node, life } of current.running) {
+    for (const { node, incarnation } of current.running) {
       void current.actors(node).then((actors) => {
         if (actors === undefined || !waiting.delete(node) || !this.#listeners.has(filtered)) return;
-        emit({ event: 'start', node, life });
+        emit({ event: 'start', node, life: incarnation });
         for (const { address, value } of actors) emit(stateOf(node, address, value));
       });
     }

@@ -322,7 +322,7 @@ export class ThreadHost implements Host {
     this.#setTracing(sampled && tracing !== 'whole' ? 'sampled' : 'whole');
     const running = [...this.#incarnations.values()].filter(({ isRunning }) => isRunning);
     const stop = this.#tracing.add(listener, !sampled, {
-      running: running.map(({ name: node }) => ({ node, life: this.#counts.get(node) ?? 0 })),
+      running: running.map(({ name: node }) => ({ node, incarnation: this.#counts.get(node) ?? 0 })),
       // A live view must show the nodes that are down. A full trace reports each crash only when it happens.
       crashes: sampled ? this.nodes.flatMap((node) => this.#crashes.get(node) ?? []) : [],
       links: this.#links.broken,

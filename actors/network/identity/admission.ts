@@ -3,7 +3,7 @@ import { NodeRemovedError, OutdatedNodeError, RejoinRequest } from './errors.ts'
 import { contradictionOf, type MemberList } from './member-list.ts';
 import type { ClusterView, MemberRecord } from './member-record.ts';
 import { differenceOf, isSameCluster, type Roster, sortedNames } from './roster.ts';
-import { lifeOf, mergeLives, reaches } from './runs.ts';
+import { incarnationOf, mergeIncarnations, reaches } from './runs.ts';
 import { belongTogether } from './same-cluster.ts';
 import { isEstablished, type NodeStatus, type Standing } from './standing.ts';
 import { isQuorum, votersOf } from './voters.ts';
@@ -56,7 +56,7 @@ export type Verdict =
   | { readonly kind: 'fail'; readonly error: Error }
   /**
    * `cluster` is a peer's view of the cluster that the node enters. `endedLives` is set if the node rejoins
-   * without its journal, and lists its lives that the peers know. `doubtsList` is set if the node must pass
+   * without its journal, and lists its incarnations that the peers know. `doubtsList` is set if the node must pass
    * {@link judgeList} after it has loaded its program. `partners` is set if the node bootstraps a cluster.
    */
   | {
@@ -233,7 +233,8 @@ function enter(
   // A member that does not respond may be the only one that has seen an earlier run of a volatile node.
   const isSilent = (member: string): boolean => member !== name && !hasResponded(member, peers);
   const mayHaveRun = witness !== undefined || isLost || (isVolatile && view.members.some(isSilent));
-  if (!mayHaveRun && damage === undefined) return { kind: 'start', cluster: withKnownLives(view, cluster) };
+  if (!mayHaveRun && damage === undefined)
+    return { kind: 'start', cluster: withKnownIncarnations(view, cluster) };
   if (isVolatile) return rejoin(candidate, `node ${name} keeps its journal in memory`, view, cluster, peers);
   const reason =
     damage?.message ??
@@ -271,14 +272,17 @@ function rejoin(
   const endedLives = cluster.flatMap(({ standing: { endedLives, knownLives, remembered } }) => [
     ...(knownLives?.[name] ?? []),
     ...(endedLives?.[name] ?? []),
-    ...(remembered === undefined ? [] : [lifeOf(remembered)]),
+    ...(remembered === undefined ? [] : [incarnationOf(remembered)]),
   ]);
-  return { kind: 'start', cluster: withKnownLives(view, cluster), endedLives };
+  return { kind: 'start', cluster: withKnownIncarnations(view, cluster), endedLives };
 }
 
-/** Adds the lives that any of the peers knows to a view. */
-function withKnownLives(view: ClusterView, cluster: readonly RespondingPeer[]): ClusterView {
-  const knownLives = mergeLives([view.knownLives, ...cluster.map(({ standing }) => standing.knownLives)]);
+/** Adds the incarnations that any of the peers knows to a view. */
+function withKnownIncarnations(view: ClusterView, cluster: readonly RespondingPeer[]): ClusterView {
+  const knownLives = mergeIncarnations([
+    view.knownLives,
+    ...cluster.map(({ standing }) => standing.knownLives),
+  ]);
   return { ...view, ...(knownLives && { knownLives }) };
 }
 

@@ -15,7 +15,7 @@ import {
   type MemberStore,
 } from './member-record.ts';
 import { clusterIdOf, differenceOf, mergeRosters, sortedNames, upgradedClusterId } from './roster.ts';
-import { lifeOf, lossOf, markOf, nextLife, withLives, withNextRun } from './runs.ts';
+import { incarnationOf, lossOf, markOf, nextIncarnationId, withIncarnations, withNextRun } from './runs.ts';
 import { belongTogether } from './same-cluster.ts';
 import { isEstablished, type Standing } from './standing.ts';
 import type { StartMarker } from './start-marker.ts';
@@ -61,7 +61,7 @@ export class LocalMember {
   #isAdmitted = false;
   /** Whether the folder may be a copy, according to the start marker or the peers. */
   #isCopy: boolean;
-  /** The peers that remember the node's current life, and nothing that the folder lacks. */
+  /** The peers that remember the node's current incarnation, and nothing that the folder lacks. */
   readonly #confirming = new Set<string>();
 
   /** @throws CorruptFolderError, or a disk error. */
@@ -177,7 +177,7 @@ export class LocalMember {
   begin({ cluster, endedLives, partners }: Extract<Verdict, { kind: 'start' }>): Admission {
     const { name, folder, listed, policy, memory, marker } = this.#options;
     this.#isCopy ||= !this.#isConfirmed;
-    // Replace the marker first. After a crash, the program must not find its last start unchanged in a new life.
+    // Replace the marker first. After a crash, the program must not find its last start unchanged in a new incarnation.
     const starts = marker && {
       previous: this.#isCopy ? undefined : marker.previous,
       current: marker.replace(),
@@ -211,16 +211,16 @@ export class LocalMember {
     };
   }
 
-  /** Adds a run to the record's history. If `endedLives` is set, this is the first run of a new life. */
+  /** Adds a run to the record's history. If `endedLives` is set, this is the first run of a new incarnation. */
   nextHistory(record: MemberRecord, endedLives: readonly number[] | undefined): Partial<MemberRecord> {
     const { name, random } = this.#options;
     const id = random.integer(1, 2 ** 31 - 1);
     if (endedLives === undefined) return { runs: withNextRun(record.runs, id, this.writes) };
-    const ended = [...endedLives, lifeOf(record)];
+    const ended = [...endedLives, incarnationOf(record)];
     return {
-      life: nextLife(ended, id),
+      life: nextIncarnationId(ended, id),
       runs: withNextRun([], id, this.writes),
-      endedLives: withLives(record.endedLives, name, ended),
+      endedLives: withIncarnations(record.endedLives, name, ended),
       hasRejoined: true,
     };
   }
@@ -284,9 +284,10 @@ export class LocalMember {
     const reason = this.#lossKnownTo(peer, standing);
     if (reason === undefined) {
       const { remembered, connectedRun } = standing;
-      const knowsLife = remembered !== undefined && lifeOf(remembered) === lifeOf(this.#record);
+      const knowsIncarnation =
+        remembered !== undefined && incarnationOf(remembered) === incarnationOf(this.#record);
       // A process that is still connected may be the original of this clone.
-      if (knowsLife && connectedRun === undefined) this.#confirming.add(peer);
+      if (knowsIncarnation && connectedRun === undefined) this.#confirming.add(peer);
       return;
     }
     // The peer would have rejected the last run if that had followed the rollback.
@@ -339,12 +340,12 @@ export class LocalMember {
     return mark !== undefined && mark.id !== standing.runs.at(-1)?.id;
   }
 
-  /** Returns the life in which this node has last seen a peer, if the peer now has another life that does not name it. */
+  /** Returns the incarnation in which this node has last seen a peer, if the peer now has another incarnation that does not name it. */
   rivalOf(peer: string, standing: Standing): number | undefined {
     const mark = this.#options.journal?.markOf(peer);
     if (mark === undefined) return undefined;
-    const named = [lifeOf(standing), ...(standing.endedLives?.[peer] ?? [])];
-    return named.includes(lifeOf(mark)) ? undefined : lifeOf(mark);
+    const named = [incarnationOf(standing), ...(standing.endedLives?.[peer] ?? [])];
+    return named.includes(incarnationOf(mark)) ? undefined : incarnationOf(mark);
   }
 
   /** Records a peer's identity. Must be called before any of its messages is processed. */
@@ -360,8 +361,8 @@ export class LocalMember {
       roster: { ...roster, nodes: { ...roster.nodes, [peer]: id } },
       ...(lastStart && { lastStart: { ...lastStart, peers: sortedNames([...lastStart.peers, peer]) } }),
       ...(ended.length > 0 && {
-        endedLives: withLives(endedLives, peer, ended),
-        knownLives: withLives(knownLives, peer, [...ended, lifeOf(standing)]),
+        endedLives: withIncarnations(endedLives, peer, ended),
+        knownLives: withIncarnations(knownLives, peer, [...ended, incarnationOf(standing)]),
       }),
     });
     this.#options.journal?.noteMark(peer, markOf(standing, standing.writes));

@@ -10,7 +10,7 @@ export const MARKS: JournalKey = ['#marks'];
 /** New marks wait this long for a transaction of the program before they are written separately. */
 const DELAY_MS = 10;
 
-type StoredMark = readonly [peer: string, run: number, id: number, writes: number, life?: number];
+type StoredMark = readonly [peer: string, run: number, id: number, writes: number, incarnation?: number];
 
 /**
  * Wraps a journal to count its transactions, and stores that count and the peers' marks with each

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { checksumError, readCheckedJson, writeCheckedJson } from '../../storage/folder/checked-json.ts';
 import { makeFolder } from '../../storage/folder/files.ts';
 import type { Roster } from './roster.ts';
-import type { History, Lives } from './runs.ts';
+import type { History, IncarnationIds } from './runs.ts';
 
 /** The `host:port` address of each node, by name. */
 export type Addresses = Readonly<Record<string, string>>;
@@ -26,8 +26,8 @@ export interface ClusterView {
   readonly addresses: Addresses;
   /** The cluster whose backup this one was restored from, if the backup names it. */
   readonly restoredFrom?: Roster;
-  /** The lives of the nodes that have rejoined, ended or not. A node inherits them when it enters or rejoins. */
-  readonly knownLives?: Lives;
+  /** The incarnations of the nodes that have rejoined, ended or not. A node inherits them when it enters or rejoins. */
+  readonly knownLives?: IncarnationIds;
 }
 
 /** What a node stores about itself and its cluster, beside its journal. */
@@ -37,8 +37,8 @@ export interface MemberRecord extends ClusterView, History {
    * checked.
    */
   readonly listed?: readonly string[];
-  /** The lives that a later life has replaced. */
-  readonly endedLives?: Lives;
+  /** The incarnations that a later incarnation has replaced. */
+  readonly endedLives?: IncarnationIds;
   /** Whether the node has rejoined without its data. If so, an empty journal counts as lost. */
   readonly hasRejoined?: boolean;
   /** Set if a peer remembers a later state than the journal contains. */

@@ -7,20 +7,20 @@
  *   a copy           run 1 ──────────── run 2 ──── 700 writes ─┐
  *   ... started                                                └─ run 3 ──▶      does not reach that mark
  *
- * The counts are valid only within one life of the node. A node that rejoins without its journal cannot learn how far
- * it had counted, because the only peer that saw its last run may be down. So it begins a life with a random id, counts
- * from 1 again, and names the earlier lives that it knows. It learns them from a majority, together with the lives of all
- * other nodes, so that repairs do not make the cluster forget a life.
+ * The counts are valid only within one incarnation of the node. A node that rejoins without its journal cannot learn how far
+ * it had counted, because the only peer that saw its last run may be down. So it begins an incarnation with a random id, counts
+ * from 1 again, and names the earlier incarnations that it knows. It learns them from a majority, together with the incarnations of all
+ * other nodes, so that repairs do not make the cluster forget an incarnation.
  *
- * Two processes that rejoin as one node at the same time do not name each other. A peer talks to only one of these lives at
+ * Two processes that rejoin as one node at the same time do not name each other. A peer talks to only one of these incarnations at
  * a time, and never returns to one that it has left. To that peer, they are one node that has lost its journal twice.
  *
- * If the policy accepts lost data, a node also begins a life whenever its program starts as a copy. Such a program reuses no
- * ids, so the marks of earlier lives do not count against it.
+ * If the policy accepts lost data, a node also begins an incarnation whenever its program starts as a copy. Such a program reuses no
+ * ids, so the marks of earlier incarnations do not count against it.
  */
 
-/** The life that begins with a node's first start. Records and marks omit it. */
-export const FIRST_LIFE = 0;
+/** The incarnation that begins with a node's first start. Records and marks omit it. */
+export const FIRST_INCARNATION = 0;
 
 /** One run of a node, from start to stop. */
 export interface Run {
@@ -39,51 +39,57 @@ export interface Mark {
   readonly writes: number;
 }
 
-/** The runs of a node's current life. */
+/** The runs of a node's current incarnation. */
 export interface History {
   readonly life?: number;
   readonly runs: readonly Run[];
 }
 
-/** Some lives of each node, oldest first. */
-export type Lives = Readonly<Record<string, readonly number[]>>;
+/** Some incarnations of each node, oldest first. */
+export type IncarnationIds = Readonly<Record<string, readonly number[]>>;
 
 /**
  * Bounds the size of the handshake. A peer that has missed more runs than this cannot detect an older copy.
  */
 const RUNS_MAX = 256;
-/** Bounds the handshake too, because a node without a disk begins a life at every start. */
-const LIVES_MAX = 32;
+/** Bounds the handshake too, because a node without a disk begins an incarnation at every start. */
+const INCARNATIONS_MAX = 32;
 
 export function withNextRun(runs: readonly Run[], id: number, writesBefore: number): Run[] {
   return [...runs, { number: (runs.at(-1)?.number ?? 0) + 1, id, writesBefore }].slice(-RUNS_MAX);
 }
 
 /**
- * Returns the id of a new life. It exceeds the ids of the earlier lives by a random step, because the lists of two peers
- * may have no life in common, and then only the ids tell which are the recent ones.
+ * Returns the id of a new incarnation. It exceeds the ids of the earlier incarnations by a random step, because the lists of two peers
+ * may have no incarnation in common, and then only the ids tell which are the recent ones.
  */
-export function nextLife(earlier: readonly number[], step: number): number {
-  const life = Math.max(FIRST_LIFE, ...earlier) + step;
+export function nextIncarnationId(earlier: readonly number[], step: number): number {
+  const next = Math.max(FIRST_INCARNATION, ...earlier) + step;
   // This takes millions of repairs, but peers would reject the handshake.
-  return Number.isSafeInteger(life) ? life : step;
+  return Number.isSafeInteger(next) ? next : step;
 }
 
-/** Adds lives of a node, and keeps the most recent ones. */
-export function withLives(known: Lives | undefined, node: string, lives: readonly number[]): Lives {
-  const all = new Set([...(known?.[node] ?? []), ...lives]);
-  return { ...known, [node]: [...all].sort((a, b) => a - b).slice(-LIVES_MAX) };
+/** Adds incarnations of a node, and keeps the most recent ones. */
+export function withIncarnations(
+  known: IncarnationIds | undefined,
+  node: string,
+  added: readonly number[],
+): IncarnationIds {
+  const all = new Set([...(known?.[node] ?? []), ...added]);
+  return { ...known, [node]: [...all].sort((a, b) => a - b).slice(-INCARNATIONS_MAX) };
 }
 
-/** Returns the lives that occur in any of the lists, or undefined if there are none. */
-export function mergeLives(lists: readonly (Lives | undefined)[]): Lives | undefined {
-  let merged: Lives | undefined;
+/** Returns the incarnations that occur in any of the lists, or undefined if there are none. */
+export function mergeIncarnations(
+  lists: readonly (IncarnationIds | undefined)[],
+): IncarnationIds | undefined {
+  let merged: IncarnationIds | undefined;
   for (const list of lists)
-    for (const [node, lives] of Object.entries(list ?? {})) merged = withLives(merged, node, lives);
+    for (const [node, ids] of Object.entries(list ?? {})) merged = withIncarnations(merged, node, ids);
   return merged;
 }
 
-export function lifeOf({ life = FIRST_LIFE }: History | Mark): number {
+export function incarnationOf({ life = FIRST_INCARNATION }: History | Mark): number {
   return life;
 }
 
@@ -94,12 +100,12 @@ export function markOf({ life, runs }: History, writes: number): Mark {
 
 /**
  * Returns whether a journal with this history and this number of transactions contains everything that the mark
- * requires of it. A node that has rejoined claims nothing of its other lives. A node in its first life claims to have
+ * requires of it. A node that has rejoined claims nothing of its other incarnations. A node in its first incarnation claims to have
  * had no other.
  */
 export function reaches(history: History, writes: number, mark: Mark): boolean {
   const { runs } = history;
-  if (lifeOf(history) !== lifeOf(mark)) return lifeOf(history) !== FIRST_LIFE;
+  if (incarnationOf(history) !== incarnationOf(mark)) return incarnationOf(history) !== FIRST_INCARNATION;
   if (runs.length > 0 && mark.run < runs[0]!.number) return true;
   const index = runs.findIndex(({ number, id }) => number === mark.run && id === mark.id);
   return index >= 0 && (runs[index + 1]?.writesBefore ?? writes) >= mark.writes;
@@ -116,9 +122,10 @@ export interface Evidence {
 /** Describes what a peer remembers and the node's folder lacks. Returns undefined if the folder lacks nothing. */
 export function lossOf(id: string, history: History, writes: number, evidence: Evidence): string | undefined {
   const { mark, endedLives } = evidence;
-  const life = lifeOf(history);
-  if (life === FIRST_LIFE && (evidence.id ?? id) !== id) return 'a run with another data folder';
-  if (endedLives?.includes(life)) return 'a later repair';
+  const incarnation = incarnationOf(history);
+  if (incarnation === FIRST_INCARNATION && (evidence.id ?? id) !== id)
+    return 'a run with another data folder';
+  if (endedLives?.includes(incarnation)) return 'a later repair';
   if (mark === undefined || reaches(history, writes, mark)) return undefined;
   return `its run ${mark.run} with ${mark.writes} journal writes`;
 }

@@ -1,5 +1,5 @@
 import type { ClusterView } from './member-record.ts';
-import type { History, Lives, Mark } from './runs.ts';
+import type { History, IncarnationIds, Mark } from './runs.ts';
 
 const STATUSES = ['checking', 'founding', 'waiting', 'serving'] as const;
 
@@ -27,7 +27,7 @@ export interface Standing extends ClusterView, History {
   readonly hasQuorum: boolean;
   /** Whether the sender has lost its journal, and does not vote again yet. */
   readonly isRepairing?: boolean;
-  readonly endedLives?: Lives;
+  readonly endedLives?: IncarnationIds;
   readonly writes: number;
   /** The sender's latest mark of the receiver. */
   readonly remembered?: Mark;
@@ -59,7 +59,7 @@ export function isStanding(value: unknown): value is Standing {
     runs.every((run) => hasCounts(run, 'number', 'id', 'writesBefore')) &&
     (status !== 'serving' || runs.length > 0) &&
     [writes, life].every(Number.isSafeInteger) &&
-    [endedLives, knownLives].every(isLives) &&
+    [endedLives, knownLives].every(areIncarnationIds) &&
     (remembered === undefined || hasCounts(remembered, 'run', 'id', 'writes')) &&
     (connectedRun === undefined || Number.isSafeInteger(connectedRun))
   );
@@ -77,8 +77,8 @@ function isListOf(value: unknown, isItem: (item: unknown) => boolean): boolean {
   return Array.isArray(value) && value.every(isItem);
 }
 
-function isLives(value: unknown): boolean {
-  return isObject(value) && Object.values(value).every((lives) => isListOf(lives, Number.isSafeInteger));
+function areIncarnationIds(value: unknown): boolean {
+  return isObject(value) && Object.values(value).every((ids) => isListOf(ids, Number.isSafeInteger));
 }
 
 function isRoster(value: unknown): boolean {

@@ -57,13 +57,13 @@ export interface AcceptorContext {
   /** All ids below this value are reserved. If undefined, leaders may have derived ids from their ballots. */
   idsBelow: number | undefined;
   /**
-   * This acceptor's incarnation: the number of times it has lost its journal. `lives` holds the known
+   * This acceptor's incarnation: the number of times it has lost its journal. `incarnations` holds the known
    * incarnations by node.
    */
-  life: number;
-  lives: ReadonlyMap<string, number>;
+  incarnation: number;
+  incarnations: ReadonlyMap<string, number>;
   /** The incarnations that other acceptors have reported for themselves since this acceptor started. */
-  reportedLives: ReadonlyMap<string, number>;
+  reportedIncarnations: ReadonlyMap<string, number>;
   /** The acceptors that have recorded a higher number for this incarnation. */
   recorders: Recorders | undefined;
   /** The recorders that have replied again in the same incarnation since `recorders` last changed. */

@@ -5,7 +5,7 @@ import type { ConfirmRead, WriteStore } from '../../replication/replica-messages
 import { bytesOf } from '../../replication/sessions/batch.ts';
 import { highestBallot } from '../ballot.ts';
 import { addAck, type Incarnations, isMajority, mergeIncarnations, NO_ACKS } from '../leader/ack-set.ts';
-import type { AskLife, KnownLife, Readmit, Recollection, Recovered } from '../messages.ts';
+import type { AskIncarnation, KnownIncarnation, Readmit, Recollection, Recovered } from '../messages.ts';
 import { followsLatestRequest, probe, withRequest } from '../probes.ts';
 import { supersedes } from '../rules/pmax.ts';
 import type { AcceptorContext, Arguments, OnlyContext } from './acceptor-context.ts';
@@ -22,7 +22,7 @@ import { FIRST_PAGE, isAwaited, isFirstPage, pageOf } from './pvalue-pages.ts';
  * Recovery of an acceptor that has lost its journal, and with it promises and accepted pvalues that other
  * nodes rely on.
  *
- * 1. The acceptor starts a new incarnation (`life` in messages and records).
+ * 1. The acceptor starts a new incarnation.
  * 2. Other acceptors, the helpers, persist the new incarnation and send their state. They must form a
  * majority of all nodes. From then on, a reply from an earlier incarnation never counts toward the same
  * majority as a reply from a helper (ack-set.ts).
@@ -32,28 +32,30 @@ import { FIRST_PAGE, isAwaited, isFirstPage, pageOf } from './pvalue-pages.ts';
 export const actions = {
   /** Records the loss, so that recovery starts again if the node stops before it completes. */
   recordLostJournal({ context }: OnlyContext): Effect {
-    return persist(incarnationsRecord(undefined, context.lives));
+    return persist(incarnationsRecord(undefined, context.incarnations));
   },
 
-  askLife({ context }: OnlyContext): Effect[] {
+  askIncarnation({ context }: OnlyContext): Effect[] {
     const { nonce } = context;
-    return missingHelpers(context).map((acceptor) => send<AskLife>(acceptor, { type: 'askLife', nonce }));
+    return missingHelpers(context).map((acceptor) =>
+      send<AskIncarnation>(acceptor, { type: 'askIncarnation', nonce }),
+    );
   },
 
-  answerAskLife({ context, event }: Arguments): Effect {
-    assertEvent(event, 'askLife');
-    const life = context.lives.get(nodeOf(event.from)) ?? 0;
-    return send<KnownLife>(event.from, { type: 'knownLife', nonce: event.nonce, life });
+  answerAskIncarnation({ context, event }: Arguments): Effect {
+    assertEvent(event, 'askIncarnation');
+    const incarnation = context.incarnations.get(nodeOf(event.from)) ?? 0;
+    return send<KnownIncarnation>(event.from, { type: 'knownIncarnation', nonce: event.nonce, incarnation });
   },
 
-  handleKnownLife({ context, event }: Arguments): void {
-    assertEvent(event, 'knownLife');
+  handleKnownIncarnation({ context, event }: Arguments): void {
+    assertEvent(event, 'knownIncarnation');
     context.helpers = addAck(context.helpers, { from: event.from });
-    context.life = Math.max(context.life, event.life);
+    context.incarnation = Math.max(context.incarnation, event.incarnation);
   },
 
   beginIncarnation({ context }: OnlyContext): void {
-    context.life += 1;
+    context.incarnation += 1;
     context.helpers = NO_ACKS;
   },
 
@@ -73,10 +75,12 @@ export const actions = {
    */
   readmit({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'readmit');
-    context.lives = mergeIncarnations(context.lives, { [nodeOf(event.from)]: event.life });
-    const { ballot, floor, life, lives } = context;
+    context.incarnations = mergeIncarnations(context.incarnations, {
+      [nodeOf(event.from)]: event.incarnation,
+    });
+    const { ballot, floor, incarnation, incarnations } = context;
     return [
-      persist(incarnationsRecord(life, lives)),
+      persist(incarnationsRecord(incarnation, incarnations)),
       send<Recollection>(event.from, {
         type: 'recollection',
         nonce: event.nonce,
@@ -95,7 +99,7 @@ export const actions = {
   mergeRecollection({ context, event }: Arguments): Effect | undefined {
     assertEvent(event, 'recollection');
     if (event.next === undefined) context.helpers = addAck(context.helpers, event);
-    context.lives = context.helpers.lives;
+    context.incarnations = context.helpers.incarnations;
     context.ballot = highestBallot(context.ballot, event.ballot);
     context.floor = Math.max(context.floor, event.floor);
     for (const pvalue of event.accepted) {
@@ -137,7 +141,7 @@ export const actions = {
 
   /** Completes the recovery. The adopted state is on disk before the acceptor replies to any ballot. */
   recover({ context }: OnlyContext): Effect[] {
-    const { ballot, floor, life, lives, accepted, node } = context;
+    const { ballot, floor, incarnation, incarnations, accepted, node } = context;
     for (const [slot, { batch }] of accepted) {
       if (slot >= floor) continue;
       accepted.delete(slot);
@@ -151,9 +155,9 @@ export const actions = {
         promiseRecord(ballot),
         ...floorRecords(floor, []),
         ...[...accepted.values()].map((pvalue) => acceptedRecord(loaded(pvalue, context.readBatch))),
-        incarnationsRecord(life, lives),
+        incarnationsRecord(incarnation, incarnations),
       ),
-      send<Recovered>(addressOf(node, 'leader'), { type: 'recovered', ballot, floor, life }),
+      send<Recovered>(addressOf(node, 'leader'), { type: 'recovered', ballot, floor, incarnation }),
     ];
   },
 };
@@ -180,20 +184,20 @@ export const guards = {
 };
 
 /** Returns the reply fields that report the incarnations known to this acceptor. */
-export function incarnationsOf({ life, lives }: AcceptorContext): Incarnations {
+export function incarnationsOf({ incarnation, incarnations }: AcceptorContext): Incarnations {
   return {
-    ...(life === 0 ? {} : { life }),
-    ...(lives.size === 0 ? {} : { lives: Object.fromEntries(lives) }),
+    ...(incarnation === 0 ? {} : { incarnation }),
+    ...(incarnations.size === 0 ? {} : { incarnations: Object.fromEntries(incarnations) }),
   };
 }
 
 function askHelper(context: AcceptorContext, acceptor: Address): Effect {
-  const { nonce, life, cursors } = context;
+  const { nonce, incarnation, cursors } = context;
   context.requests = withRequest(context.requests, acceptor);
   return send<Readmit>(acceptor, {
     type: 'readmit',
     nonce,
-    life,
+    incarnation,
     cursor: cursors.get(acceptor) ?? FIRST_PAGE,
   });
 }

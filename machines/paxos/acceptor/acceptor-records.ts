@@ -19,11 +19,11 @@ export interface AcceptorRecords {
   /** All ids below this value are reserved. If undefined, leaders may have derived ids from their ballots. */
   readonly idsBelow: number | undefined;
   /**
-   * This acceptor's incarnation: the number of times it has lost its journal. `lives` holds the known
+   * This acceptor's incarnation: the number of times it has lost its journal. `incarnations` holds the known
    * incarnations by node.
    */
-  readonly life: number;
-  readonly lives: ReadonlyMap<string, number>;
+  readonly incarnation: number;
+  readonly incarnations: ReadonlyMap<string, number>;
   /** True if the journal was lost before the last restart and the acceptor has not recovered yet. */
   readonly hasLostJournal: boolean;
 }
@@ -167,19 +167,21 @@ function loadKeptFrom(journal: JournalView, floor: Slot): Slot {
   return toCount(value[0]) === floor ? toCount(value[1]) : floor;
 }
 
-function loadIncarnations(journal: JournalView): Pick<AcceptorRecords, 'life' | 'lives' | 'hasLostJournal'> {
+function loadIncarnations(
+  journal: JournalView,
+): Pick<AcceptorRecords, 'incarnation' | 'incarnations' | 'hasLostJournal'> {
   const record = journal.get(INCARNATIONS);
   const value = record === undefined ? [0] : unpack(record);
   if (!Array.isArray(value)) throw corrupt('an incarnation record that is not an array');
-  const [incarnation, ...incarnations] = value as unknown[];
+  const [own, ...known] = value as unknown[];
   return {
-    life: incarnation === null ? 0 : toCount(incarnation),
-    lives: new Map(incarnations.map(toIncarnation)),
-    hasLostJournal: incarnation === null,
+    incarnation: own === null ? 0 : toCount(own),
+    incarnations: new Map(known.map(toIncarnation)),
+    hasLostJournal: own === null,
   };
 }
 
-function toIncarnation(value: unknown): [node: string, life: number] {
+function toIncarnation(value: unknown): [node: string, incarnation: number] {
   if (!Array.isArray(value) || typeof value[0] !== 'string') throw corrupt('an invalid incarnation');
   return [value[0], toCount(value[1])];
 }
@@ -197,13 +199,17 @@ export function toPvalue(value: unknown): Pvalue {
 }
 
 /** Returns the stored form of a ballot. */
-export function partsOf({ round, leader, life }: Ballot): (number | string)[] {
-  return life === undefined ? [round, leader] : [round, leader, life];
+export function partsOf({ round, leader, incarnation }: Ballot): (number | string)[] {
+  return incarnation === undefined ? [round, leader] : [round, leader, incarnation];
 }
 
 export function toBallot(value: unknown): Ballot {
   if (!Array.isArray(value) || typeof value[1] !== 'string') throw corrupt('an invalid ballot');
-  return { round: toCount(value[0]), leader: value[1], ...(value.length > 2 && { life: toCount(value[2]) }) };
+  return {
+    round: toCount(value[0]),
+    leader: value[1],
+    ...(value.length > 2 && { incarnation: toCount(value[2]) }),
+  };
 }
 
 export function toCount(value: unknown): number {

@@ -3,7 +3,7 @@ import { type Effect, persist, send } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import { mergeIncarnations } from '../leader/ack-set.ts';
-import type { CompareLives, Lives, Recorders } from '../messages.ts';
+import type { CompareIncarnations, IncarnationsReport, Recorders } from '../messages.ts';
 import type { AcceptorContext, Arguments, OnlyContext } from './acceptor-context.ts';
 import { incarnationsOf } from './acceptor-lost-journal.ts';
 import { incarnationsRecord } from './acceptor-records.ts';
@@ -25,63 +25,70 @@ export const actions = {
    * Sends the known incarnations to each acceptor that may not have reached its recorded number. While this acceptor
    * has not reached its own, it sends them to all.
    */
-  compareLives({ context }: OnlyContext): Effect[] {
-    const { node, nodes, life, lives, reportedLives, recorders } = context;
-    if (lives.size === 0) return [];
-    const isBehind = life < (lives.get(node) ?? 0);
-    const message: CompareLives = {
-      type: 'compareLives',
+  compareIncarnations({ context }: OnlyContext): Effect[] {
+    const { node, nodes, incarnation, incarnations, reportedIncarnations, recorders } = context;
+    if (incarnations.size === 0) return [];
+    const isBehind = incarnation < (incarnations.get(node) ?? 0);
+    const message: CompareIncarnations = {
+      type: 'compareIncarnations',
       ...incarnationsOf(context),
       ...(recorders && { recorders }),
     };
     return nodes
       .filter((other) => other !== node)
-      .filter((other) => isBehind || (reportedLives.get(other) ?? 0) < (lives.get(other) ?? 0))
+      .filter((other) => isBehind || (reportedIncarnations.get(other) ?? 0) < (incarnations.get(other) ?? 0))
       .map((other) => send(addressOf(other, 'acceptor'), message));
   },
 
-  answerLives({ context, event }: Arguments): Effect[] {
-    assertEvent(event, 'compareLives');
-    const writes = record(context, event.lives);
+  answerIncarnations({ context, event }: Arguments): Effect[] {
+    assertEvent(event, 'compareIncarnations');
+    const writes = record(context, event.incarnations);
     const { from, recorders } = event;
     return [
       ...writes,
-      send<Lives>(from, { type: 'lives', ...incarnationsOf(context), ...(recorders && { recorders }) }),
+      send<IncarnationsReport>(from, {
+        type: 'incarnations',
+        ...incarnationsOf(context),
+        ...(recorders && { recorders }),
+      }),
     ];
   },
 
   /** Notes another acceptor's incarnation, and adopts a higher number once a majority has recorded it. */
-  noteLives({ context, event }: Arguments): Effect[] {
-    assertEvent(event, 'lives');
+  noteIncarnations({ context, event }: Arguments): Effect[] {
+    assertEvent(event, 'incarnations');
     const { node, nodes, confirmers } = context;
-    context.reportedLives = mergeIncarnations(context.reportedLives, {
-      [nodeOf(event.from)]: event.life ?? 0,
+    context.reportedIncarnations = mergeIncarnations(context.reportedIncarnations, {
+      [nodeOf(event.from)]: event.incarnation ?? 0,
     });
-    const writes = record(context, event.lives);
-    const life = context.lives.get(node) ?? 0;
-    if (life <= context.life || event.lives?.[node] !== life) return writes;
-    const [sender, senderLife] = [nodeOf(event.from), event.life ?? 0];
-    const earlier = context.recorders?.life === life ? context.recorders.nodes : { [node]: context.life };
-    if (senderLife < (earlier[sender] ?? 0)) return writes;
-    const recorders: Recorders = { life, nodes: { ...earlier, [sender]: senderLife } };
+    const writes = record(context, event.incarnations);
+    const incarnation = context.incarnations.get(node) ?? 0;
+    if (incarnation <= context.incarnation || event.incarnations?.[node] !== incarnation) return writes;
+    const [sender, senderIncarnation] = [nodeOf(event.from), event.incarnation ?? 0];
+    const earlier =
+      context.recorders?.incarnation === incarnation
+        ? context.recorders.nodes
+        : { [node]: context.incarnation };
+    if (senderIncarnation < (earlier[sender] ?? 0)) return writes;
+    const recorders: Recorders = { incarnation, nodes: { ...earlier, [sender]: senderIncarnation } };
     if (!areSame(recorders, context.recorders)) confirmers.clear();
     context.recorders = recorders;
     if (areSame(recorders, event.recorders)) confirmers.add(sender);
     if (confirmers.size + 1 < majorityOf(nodes.length)) return writes;
-    context.life = life;
+    context.incarnation = incarnation;
     context.recorders = undefined;
-    return [persist(incarnationsRecord(life, context.lives))];
+    return [persist(incarnationsRecord(incarnation, context.incarnations))];
   },
 };
 
-function record(context: AcceptorContext, reported: Lives['lives'] = {}): Effect[] {
-  const lives = mergeIncarnations(context.lives, reported);
-  if (lives === context.lives) return [];
-  context.lives = lives;
-  return [persist(incarnationsRecord(context.life, lives))];
+function record(context: AcceptorContext, reported: IncarnationsReport['incarnations'] = {}): Effect[] {
+  const incarnations = mergeIncarnations(context.incarnations, reported);
+  if (incarnations === context.incarnations) return [];
+  context.incarnations = incarnations;
+  return [persist(incarnationsRecord(context.incarnation, incarnations))];
 }
 
-function areSame({ life, nodes }: Recorders, other: Recorders | undefined): boolean {
-  if (other?.life !== life) return false;
+function areSame({ incarnation, nodes }: Recorders, other: Recorders | undefined): boolean {
+  if (other?.incarnation !== incarnation) return false;
   return Object.keys({ ...nodes, ...other.nodes }).every((node) => nodes[node] === other.nodes[node]);
 }

@@ -2,13 +2,13 @@ import { type Address, nodeOf } from '../../../actors/core/address.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 
 /**
- * The incarnation fields of an acceptor's reply. `life` is the acceptor's own incarnation: the number of
- * times it has lost its journal. `lives` holds the incarnations that it knows, by node. Incarnation 0 is
+ * The incarnation fields of an acceptor's reply. `incarnation` is the acceptor's own: the number of
+ * times it has lost its journal. `incarnations` holds those that it knows, by node. Incarnation 0 is
  * omitted.
  */
 export interface Incarnations {
-  readonly life?: number;
-  readonly lives?: Readonly<Record<string, number>>;
+  readonly incarnation?: number;
+  readonly incarnations?: Readonly<Record<string, number>>;
 }
 
 /**
@@ -21,25 +21,28 @@ export interface Incarnations {
  */
 export interface AckSet {
   readonly answered: ReadonlyMap<string, number>;
-  readonly lives: ReadonlyMap<string, number>;
+  readonly incarnations: ReadonlyMap<string, number>;
 }
 
-export const NO_ACKS: AckSet = { answered: new Map(), lives: new Map() };
+export const NO_ACKS: AckSet = { answered: new Map(), incarnations: new Map() };
 
 /** Returns a copy of the set with one more reply, and without replies from superseded incarnations. */
 export function addAck(
   acks: AckSet,
-  { from, life = 0, lives }: Incarnations & { readonly from: Address },
+  { from, incarnation = 0, incarnations }: Incarnations & { readonly from: Address },
 ): AckSet {
   const node = nodeOf(from);
   const known =
-    life === 0 && lives === undefined
-      ? acks.lives
-      : mergeIncarnations(acks.lives, { ...lives, [node]: Math.max(life, lives?.[node] ?? 0) });
-  const answered = new Map(acks.answered).set(node, Math.max(life, acks.answered.get(node) ?? 0));
-  for (const [other, incarnation] of answered)
-    if (incarnation < (known.get(other) ?? 0)) answered.delete(other);
-  return { answered, lives: known };
+    incarnation === 0 && incarnations === undefined
+      ? acks.incarnations
+      : mergeIncarnations(acks.incarnations, {
+          ...incarnations,
+          [node]: Math.max(incarnation, incarnations?.[node] ?? 0),
+        });
+  const answered = new Map(acks.answered).set(node, Math.max(incarnation, acks.answered.get(node) ?? 0));
+  for (const [other, answeredIn] of answered)
+    if (answeredIn < (known.get(other) ?? 0)) answered.delete(other);
+  return { answered, incarnations: known };
 }
 
 /**
@@ -55,6 +58,8 @@ export function mergeIncarnations(
   known: ReadonlyMap<string, number>,
   reported: Readonly<Record<string, number>>,
 ): ReadonlyMap<string, number> {
-  const later = Object.entries(reported).filter(([node, life]) => life > (known.get(node) ?? 0));
+  const later = Object.entries(reported).filter(
+    ([node, incarnation]) => incarnation > (known.get(node) ?? 0),
+  );
   return later.length === 0 ? known : new Map([...known, ...later]);
 }

@@ -54,7 +54,7 @@ export interface ElectionContext {
   readonly extraRounds?: (() => number) | undefined;
   hasLostJournal: boolean;
   /** The node's incarnation, which is part of its ballots. Defaults to 0. */
-  life?: number;
+  acceptorIncarnation?: number;
   /** True once the host is closing. The node still grants pre-votes, but does not lead. */
   hasResigned: boolean;
   /** Returns whether the local replica is replaying deferred operations, during which it could serve no client. */
@@ -188,7 +188,7 @@ export const actions = {
   },
 
   startScout({ context }: OnlyContext): Effect {
-    context.ballot = ballotAbove(context.highestSeen, context.node, context.life);
+    context.ballot = ballotAbove(context.highestSeen, context.node, context.acceptorIncarnation);
     context.highestSeen = context.ballot;
     const { ballot, nodes, applied, floor, settings, reservesIds } = context;
     const input: ScoutInput = {
@@ -228,7 +228,7 @@ export const actions = {
   handleRecovered({ context, event }: Arguments): void {
     assertEvent(event, 'recovered');
     context.hasLostJournal = false;
-    context.life = event.life;
+    context.acceptorIncarnation = event.incarnation;
     context.highestSeen = highestBallot(context.highestSeen, event.ballot);
     context.floor = Math.max(context.floor, event.floor);
   },

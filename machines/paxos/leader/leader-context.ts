@@ -24,7 +24,7 @@ export interface LeaderInput extends Pick<ElectionContext, 'extraRounds' | 'isRe
   /** True if the journal was lost, so the highest ballot that this leader has used is unknown. */
   readonly hasLostJournal: boolean;
   /** The incarnation of the local acceptor. */
-  readonly life: number;
+  readonly incarnation: number;
 }
 
 export interface LeaderContext extends ElectionContext {
@@ -68,7 +68,7 @@ export function newLeaderContext(input: LeaderInput): LeaderContext {
     self: addressOf(input.node, 'leader'),
     applied: input.applied,
     hasLostJournal: input.hasLostJournal,
-    life: input.life,
+    acceptorIncarnation: input.incarnation,
     proposals: proposalsAfter(new Map(), input.floor),
     slotsRequested: false,
     hasProgressed: false,

@@ -108,7 +108,7 @@ export interface Members {
   readonly changing: boolean;
   /** The new voters, while the configuration is joint. */
   readonly nextVoters?: readonly string[];
-  /** The voters that the leader is working towards, if it has an unfinished order. */
+  /** The voters that the leader is working towards, if it has an unfinished request. */
   readonly target?: readonly string[];
   /** The nodes that have been removed, if any. */
   readonly removed?: readonly string[];
@@ -127,10 +127,10 @@ export type LeaderStatus = {
   /** Present only if the protocol supports membership changes. */
   readonly members?: Members;
   /**
-   * The number of the last administrative order that the leader accepted in this term. Earlier orders are
+   * The number of the last administrative request that the leader accepted in this term. Earlier requests are
    * ignored. Present only if the protocol supports membership changes.
    */
-  readonly order?: number;
+  readonly request?: number;
   /**
    * The state of the last leadership transfer: in progress (`underWay`), the target does not respond
    * (`unheard`), or the target was not elected in time (`failed`).

@@ -21,7 +21,7 @@ export const actions = {
     assertEvent(event, 'open');
     const { id: session } = context.sessions.open(event.from);
     const { incarnation } = context;
-    return send<Opened>(event.from, { type: 'opened', nonce: event.nonce, session, life: incarnation });
+    return send<Opened>(event.from, { type: 'opened', nonce: event.nonce, session, incarnation });
   },
 
   admitTransactions({ context, event }: Arguments): Effect[] {
@@ -59,7 +59,7 @@ export const actions = {
     return send<CoordinatorStatus>(event.from, {
       type: 'coordinatorStatus',
       id: event.id,
-      life: incarnation,
+      incarnation,
       followers: participants,
       learner: learner?.node,
       open: groups.describe(),

@@ -4,13 +4,13 @@ import { moduleExists, pathOf } from '../../../actors/support/module-files.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { versionOfPackage } from '../../support/version.ts';
-import { SMALL_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
+import { PROTOCOL_MODEL_NAMES } from '../../tools/built-in-protocols.ts';
 import { RecordedSession } from '../../tools/inspector/sessions/recorded-session.ts';
 import {
   DEFAULT_BOUNDS,
   type Explored,
-  replaySmallWorld,
-  traceSmallWorld,
+  replayModel,
+  traceModel,
   type WorldBounds,
 } from '../../tools/model-checker/explore.ts';
 import { exploreOnThread } from '../../tools/model-checker/explore-on-thread.ts';
@@ -61,8 +61,8 @@ export function exploreCommand(setExitStatus: (status: number) => void): Command
     )
     .option(
       '--protocol <name>',
-      `${SMALL_PROTOCOL_NAMES.join(', ')}, or a module that exports "protocol" (default: raft)`,
-      (text: string) => protocolAmong(SMALL_PROTOCOL_NAMES, text),
+      `${PROTOCOL_MODEL_NAMES.join(', ')}, or a module that exports "protocol" (default: raft)`,
+      (text: string) => protocolAmong(PROTOCOL_MODEL_NAMES, text),
     )
     .option(
       '--nodes <number>',
@@ -188,7 +188,7 @@ async function search(
 
 async function replay(file: string, options: ExploreArguments): Promise<number> {
   const run = savedRun(file, options);
-  const story = await replaySmallWorld(await loadSettings(run.settings), run.events);
+  const story = await replayModel(await loadSettings(run.settings), run.events);
   writeOut(`${options.json ? JSON.stringify(story) : showExplanation(story)}\n`);
   const status = story.violation === undefined ? EXIT_OK : EXIT_FAILED;
   return options.inspect
@@ -202,7 +202,7 @@ async function inspect(
   signal: AbortSignal,
 ): Promise<void> {
   if (events.length === 0) throw new UsageError('the run has no events to inspect');
-  const traced = await traceSmallWorld(await loadSettings(settings), events);
+  const traced = await traceModel(await loadSettings(settings), events);
   const run = { world: 'simulated', protocol: settings.protocol, seed: 0 } as const;
   const header = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage(), run } as const;
   await showPage(new RecordedSession({ file: 'synod explore', header, ...traced }, traced), options, signal);

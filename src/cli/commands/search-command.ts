@@ -141,7 +141,7 @@ function lineOf(
 }
 
 function explanationOf(
-  { message, strikes, strikesBefore, isAfterRestarts, lines }: Explained,
+  { message, injections, injectionsBefore, isAfterRestarts, lines }: Explained,
   replay: string,
 ): string[] {
   return [
@@ -152,6 +152,6 @@ function explanationOf(
       ? ['the last crashes are not injected faults: every run ends by restarting all nodes']
       : []),
     `inspect: ${replay} --inspect`,
-    `${strikes} of ${strikesBefore} injected faults are needed; reproduce: ${replay}`,
+    `${injections} of ${injectionsBefore} injected faults are needed; reproduce: ${replay}`,
   ];
 }

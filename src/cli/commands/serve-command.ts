@@ -25,7 +25,7 @@ import {
   type ClusterProtocolName,
   choiceOf,
 } from '../../tools/built-in-protocols.ts';
-import { loadDefinedProtocol, programOf } from '../../tools/simulation/own-protocol/load-protocol.ts';
+import { loadDefinedProtocol, programOf } from '../../tools/simulation/user-protocol/load-protocol.ts';
 import { withConfigFile } from '../config-file.ts';
 import { journalOption } from '../input.ts';
 import {

@@ -8,11 +8,11 @@ import { simulatedProgramSession } from '../../tools/inspector/sessions/simulate
 import { pagePrompt } from '../../tools/shell/page-prompt.ts';
 import { faultThatExcludes } from '../../tools/simulation/draw.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from '../../tools/simulation/faults/index.ts';
-import { isDefinedProtocol } from '../../tools/simulation/own-protocol/define-protocol.ts';
 import { type RecordOptions, recordExperiment } from '../../tools/simulation/record.ts';
 import { inspectCommandFor, simulateCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { Verdict } from '../../tools/simulation/swarm/examine.ts';
 import { type SwarmSettings, swarm } from '../../tools/simulation/swarm/swarm.ts';
+import { isDefinedProtocol } from '../../tools/simulation/user-protocol/define-protocol.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { ProgressBar } from '../output/progress-bar.ts';

@@ -29,7 +29,7 @@ import {
   defaultSizeOf,
   loadDefinedProtocol,
   programOf,
-} from '../../tools/simulation/own-protocol/load-protocol.ts';
+} from '../../tools/simulation/user-protocol/load-protocol.ts';
 import { journalOption } from '../input.ts';
 import { type InspectArguments, withInspect } from '../inspect-option.ts';
 import { runInspectedShell } from '../inspected-shell.ts';

@@ -22,7 +22,7 @@ export class Tally {
     for (const note of result?.notes ?? []) this.notes.add(note);
     if (result === undefined) this.#violated += 1;
     this.#virtualMs += result?.endMs ?? 0;
-    this.#injectedFaults += result?.struck ?? 0;
+    this.#injectedFaults += result?.injected ?? 0;
   }
 
   get seeds(): number {
@@ -39,7 +39,7 @@ export class Tally {
   }
 
   /** The number of faults injected in the seeds that passed. */
-  get struck(): number {
+  get injected(): number {
     return this.#injectedFaults;
   }
 
@@ -76,8 +76,8 @@ export function showFailure(
 ): string {
   const { seed, failure } = verdict;
   const { invariant, message, stack, lastSteps } = failure!;
-  const [replay, look] = commandsFor(seed);
-  if (json) return JSON.stringify({ seed, invariant, message, again: replay, look, lastSteps });
+  const [replay, inspect] = commandsFor(seed);
+  if (json) return JSON.stringify({ seed, invariant, message, again: replay, look: inspect, lastSteps });
   // For an unexpected exception, the stack trace is the most useful part.
   const what = invariant === 'error' ? (stack ?? message) : message;
   const steps = lastSteps.length === 0 ? [] : ['  last steps:', ...lastSteps.map(showRecord)];
@@ -86,21 +86,22 @@ export function showFailure(
     ...indented(what),
     ...steps,
     `  reproduce: ${replay}`,
-    `  inspect:   ${look}`,
+    `  inspect:   ${inspect}`,
   ].join('\n');
 }
 
 /** Formats the summary of a single seed that passed. */
 export function showResult(protocol: string, result: ExperimentResult, json: boolean): string {
-  if (json) return JSON.stringify({ protocol, violated: 0, ...result });
-  const { seed, nodes, faults, struck, recoveryMs, endMs, counts } = result;
+  const { seed, nodes, faults, injected, ...rest } = result;
+  if (json) return JSON.stringify({ protocol, violated: 0, seed, nodes, faults, struck: injected, ...rest });
+  const { recoveryMs, endMs, counts } = rest;
   const enabled = FAULT_NAMES.filter((name) => faults[name] !== undefined).map(
     (name) => `  ${name.padEnd(12)} ${faults[name]!.toPrecision(3)} ${FAULTS[name].unit}`,
   );
   return [
     `${protocol}, seed ${seed}: ${nodes} nodes; no violations`,
     ...(enabled.length === 0 ? ['no faults'] : ['faults and their maximum strengths:', ...enabled]),
-    `injected ${struck} faults; recovered in ${recoveryMs.toFixed(0)} ms; finished at ${endMs.toFixed(0)} ms of virtual time`,
+    `injected ${injected} faults; recovered in ${recoveryMs.toFixed(0)} ms; finished at ${endMs.toFixed(0)} ms of virtual time`,
     Object.entries(counts)
       .map(([what, count]) => `${what}: ${count}`)
       .join(', '),
@@ -109,7 +110,7 @@ export function showResult(protocol: string, result: ExperimentResult, json: boo
 
 /** Formats the totals of all seeds. */
 export function showTally(tally: Tally, json: boolean): string {
-  const { protocol, seeds, violated, seconds, perSecond, virtualMs, struck } = tally;
+  const { protocol, seeds, violated, seconds, perSecond, virtualMs, injected } = tally;
   if (json) {
     return JSON.stringify({
       protocol,
@@ -118,12 +119,12 @@ export function showTally(tally: Tally, json: boolean): string {
       seconds: Number(seconds.toFixed(1)),
       seedsPerSecond: Number(perSecond.toFixed(2)),
       virtualMs: Math.round(virtualMs),
-      struck,
+      struck: injected,
       ...(tally.notes.size > 0 && { notes: [...tally.notes] }),
     });
   }
   const virtualMinutes = (virtualMs / 60_000).toFixed(1);
-  return `${protocol}: ${seeds.toLocaleString('en-US')} seeds, ${violated} violated; ${struck.toLocaleString('en-US')} faults injected in ${virtualMinutes} virtual minutes; ${seconds.toFixed(1)} s, ${perSecond.toFixed(1)} seeds/s`;
+  return `${protocol}: ${seeds.toLocaleString('en-US')} seeds, ${violated} violated; ${injected.toLocaleString('en-US')} faults injected in ${virtualMinutes} virtual minutes; ${seconds.toFixed(1)} s, ${perSecond.toFixed(1)} seeds/s`;
 }
 
 function indented(text: string): string[] {

@@ -1,12 +1,12 @@
 import { type Clock, pause } from '../../../actors/core/world.ts';
 import { abortSignal, milliseconds, optionsOf } from '../../../actors/support/options.ts';
 import { areSame } from '../../../machines/raft/configuration.ts';
-import type { Order, SetMembers } from '../../../machines/raft/messages.ts';
+import type { RequestId, SetMembers } from '../../../machines/raft/messages.ts';
 import type { LeaderStatus, Members } from '../../../machines/replication/sessions/client-messages.ts';
 import { GivenUpError, TransferFailedError, type Unanswered } from '../../errors.ts';
 
 /** The current leader and membership, as reported by the nodes. */
-export interface Leadership extends Pick<LeaderStatus, 'term' | 'order' | 'transfer'> {
+export interface Leadership extends Pick<LeaderStatus, 'term' | 'request' | 'transfer'> {
   readonly leader: string;
   readonly members: Members;
 }
@@ -50,7 +50,7 @@ export interface MembershipDependencies {
   /** Whether the nodes run in other processes. A learner then stops permanently when another change displaces it. */
   readonly areRemote?: boolean;
   setMembers(leader: string, message: SetMembers): void;
-  transferLeadership(leader: string, to: string | undefined, order: Order): void;
+  transferLeadership(leader: string, to: string | undefined, request: RequestId): void;
   readonly unanswered: (change: Change, timeoutMs: number) => ReturnType<Unanswered>;
 }
 
@@ -66,7 +66,7 @@ interface PendingChange {
   readonly giveUp: (why: string) => void;
 }
 
-/** One step of a change, which may send an order to the leader. Returns true when the change is complete. */
+/** One step of a change, which may send a request to the leader. Returns true when the change is complete. */
 type Step = (leadership: Leadership) => boolean;
 
 /** The default timeout of a change. It is long because a new node may have a lot of state to receive. */
@@ -75,7 +75,7 @@ export const CHANGE_MS_MAX = 60_000;
 export const ABORTED = 'its signal was aborted';
 /** The reason reported when a change is abandoned because its new node is being removed. */
 export const BEING_REMOVED = 'the node is being removed';
-/** How often to check progress and resend the order, since the order may be lost or the leader may change. */
+/** How often to check progress and resend the request, since the request may be lost or the leader may change. */
 const STEP_MS = 25;
 /** Transfer attempts are limited because commands are delayed during each one. */
 const TRANSFERS_MAX = 3;
@@ -85,15 +85,15 @@ const NO_CONTACT_MS_MAX = 1000;
 const EXCLUSIVE_MS = 1000;
 
 /**
- * Performs membership changes and leadership transfers by sending orders (numbered requests) to the current
+ * Performs membership changes and leadership transfers by sending numbered requests to the current
  * leader until they take effect. Changes run one at a time in call order, except that a change waiting for a
  * slow new node can be overtaken.
  */
 export class Membership {
   readonly #dependencies: MembershipDependencies;
   readonly #changes: PendingChange[] = [];
-  /** The last order issued, and its voters unless it was for a transfer. */
-  #last: { readonly order: Order; readonly goal: readonly string[] | undefined } | undefined;
+  /** The last request issued, and its voters unless it was for a transfer. */
+  #last: { readonly request: RequestId; readonly goal: readonly string[] | undefined } | undefined;
   /** Callbacks that wake the inactive changes. */
   #waiting: (() => void)[] = [];
 
@@ -106,7 +106,7 @@ export class Membership {
     return this.#changes.map(({ change }) => change);
   }
 
-  /** Returns whether this change is the one currently allowed to send orders. */
+  /** Returns whether this change is the one currently allowed to send requests. */
   isActive(change: Change): boolean {
     return this.#active?.change === change;
   }
@@ -126,9 +126,9 @@ export class Membership {
    * @throws any error of `change.goalFor`.
    */
   set(change: VoterChange, options?: ChangeOptions): Promise<void> {
-    let firstOrder: Order | undefined;
+    let firstRequest: RequestId | undefined;
     return this.#run(change, options, (leadership) => {
-      const { leader, term, members, order: accepted } = leadership;
+      const { leader, term, members, request: accepted } = leadership;
       const { voters, learners, target = voters } = members;
       // The leader completes a joint configuration by itself, whichever change began it.
       if (members.changing) return false;
@@ -137,21 +137,22 @@ export class Membership {
       // A voter that is being repaired is also a learner.
       const others = learners.filter((node) => !goal.includes(node));
       const kept = others.filter((node) => change.keeps?.(node));
-      // Once the leader has accepted an order of this change, it ignores earlier ones that may still be in flight.
-      const isHeard = firstOrder?.term === term && (accepted ?? firstOrder.number) >= firstOrder.number;
-      if (isHeard && areSame(target, goal)) {
+      // Once the leader has accepted a request of this change, it ignores earlier ones that may still be in flight.
+      const isAccepted =
+        firstRequest?.term === term && (accepted ?? firstRequest.number) >= firstRequest.number;
+      if (isAccepted && areSame(target, goal)) {
         const hasVoters = areSame(voters, goal);
         if (hasVoters && areSame(others, kept)) return true;
         if (!hasVoters && members.target !== undefined) return false;
       }
-      const order = this.#orderFor(goal, leadership);
-      if (firstOrder?.term !== term) firstOrder = order;
-      const basis = { order: accepted ?? 0, voters };
+      const request = this.#requestFor(goal, leadership);
+      if (firstRequest?.term !== term) firstRequest = request;
+      const basis = { request: accepted ?? 0, voters };
       this.#dependencies.setMembers(leader, {
         type: 'setMembers',
         voters: goal,
         learners: kept,
-        order,
+        request,
         basis,
       });
       return false;
@@ -169,46 +170,46 @@ export class Membership {
     const { node: to } = change;
     let contactUntilMs: number | undefined;
     let initialLeader: string | undefined;
-    let order: Order | undefined;
+    let request: RequestId | undefined;
     let failures = 0;
     return this.#run(change, options, (leadership) => {
-      const { leader, term, members, order: accepted = 0 } = leadership;
+      const { leader, term, members, request: accepted = 0 } = leadership;
       contactUntilMs ??= clock.now() + NO_CONTACT_MS_MAX;
       initialLeader ??= leader;
       if (to === undefined ? leader !== initialLeader : leader === to) return true;
-      const outcome = order === undefined ? undefined : outcomeOf(order, leadership);
+      const outcome = request === undefined ? undefined : outcomeOf(request, leadership);
       if (outcome === 'underWay') return false;
       if (outcome === 'failed' && ++failures === TRANSFERS_MAX)
         throw new TransferFailedError(to, 'it was not elected in time. Try again when it is less busy');
       if (outcome === 'unheard' && clock.now() >= contactUntilMs)
         throw new TransferFailedError(to, whyNoContact(to, leader, members));
-      // Each attempt gets a new order number. An order that did not arrive is resent with the same number.
-      if (order === undefined || outcome !== undefined) order = this.#nextOrder(term, accepted + 1);
-      transferLeadership(leader, to, order);
+      // Each attempt gets a new request number. A request that did not arrive is resent with the same number.
+      if (request === undefined || outcome !== undefined) request = this.#nextRequest(term, accepted + 1);
+      transferLeadership(leader, to, request);
       return false;
     });
   }
 
-  /** Returns the order for a change of the voters. That is the last order, if it had this goal and is still valid. */
-  #orderFor(goal: readonly string[], { term, order: accepted = 0 }: Leadership): Order {
-    // A higher number invalidates the basis of competing orders.
+  /** Returns the request for a change of the voters. That is the last request, if it had this goal and is still valid. */
+  #requestFor(goal: readonly string[], { term, request: accepted = 0 }: Leadership): RequestId {
+    // A higher number invalidates the basis of competing requests.
     const numberMin = accepted + 1;
     const last = this.#last;
-    const isValid = last?.order.term === term && last.order.number >= numberMin;
+    const isValid = last?.request.term === term && last.request.number >= numberMin;
     return isValid && last.goal && areSame(last.goal, goal)
-      ? last.order
-      : this.#nextOrder(term, numberMin, goal);
+      ? last.request
+      : this.#nextRequest(term, numberMin, goal);
   }
 
-  /** Numbers an order after the earlier ones of this connection in the same term, which may still be in flight. */
-  #nextOrder(term: number, numberMin: number, goal?: readonly string[]): Order {
-    const lastNumber = this.#last?.order.term === term ? this.#last.order.number : 0;
-    const order: Order = { term, number: Math.max(lastNumber + 1, numberMin) };
-    this.#last = { order, goal };
-    return order;
+  /** Numbers a request after the earlier ones of this connection in the same term, which may still be in flight. */
+  #nextRequest(term: number, numberMin: number, goal?: readonly string[]): RequestId {
+    const lastNumber = this.#last?.request.term === term ? this.#last.request.number : 0;
+    const request: RequestId = { term, number: Math.max(lastNumber + 1, numberMin) };
+    this.#last = { request, goal };
+    return request;
   }
 
-  /** The change that may send orders. */
+  /** The change that may send requests. */
   get #active(): PendingChange | undefined {
     const { clock, isUp, areRemote = false } = this.#dependencies;
     const mayRun = ({ change, beganMs = Number.POSITIVE_INFINITY }: PendingChange, index: number) => {
@@ -274,13 +275,16 @@ export class Membership {
 }
 
 /**
- * Returns the outcome of a transfer order, or undefined if the leader has not received it. The order is `overtaken` if
+ * Returns the outcome of a transfer request, or undefined if the leader has not received it. The request is `overtaken` if
  * another connection has used its number.
  */
-function outcomeOf({ term, number }: Order, leadership: Leadership): Leadership['transfer'] | 'overtaken' {
+function outcomeOf(
+  { term, number }: RequestId,
+  leadership: Leadership,
+): Leadership['transfer'] | 'overtaken' {
   // Another node was elected.
   if (leadership.term !== term) return 'failed';
-  return (leadership.order ?? 0) < number ? undefined : (leadership.transfer ?? 'overtaken');
+  return (leadership.request ?? 0) < number ? undefined : (leadership.transfer ?? 'overtaken');
 }
 
 function whyNoContact(to: string | undefined, leader: string, { voters }: Members): string {

@@ -91,7 +91,7 @@ export class TransactionObserver {
     // A deposed leader may be unaware of its successor, so choose the most recent leader.
     const index = statuses.reduce((best, status, node) => {
       if (!(status !== undefined && 'leads' in status && status.leads === true)) return best;
-      return status.life > (statuses[best]?.life ?? 0) ? node : best;
+      return status.incarnation > (statuses[best]?.incarnation ?? 0) ? node : best;
     }, -1);
     return { leader: nodes[index], coordinator: statuses[index] };
   }

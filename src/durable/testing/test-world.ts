@@ -149,7 +149,7 @@ export class TestWorld {
       disk: { flushMsMin: 0, flushMsMax: 0 },
       loadWorker: (reference, context, node) => this.#executors.load(reference, context, node),
       onSchedule: () => this.#driver.wake(),
-      onLife: (event) => event.event === 'crash' && this.#executors.stop(event.node),
+      onIncarnation: (event) => event.event === 'crash' && this.#executors.stop(event.node),
     });
     this.#driver = new Driver(
       this.host,

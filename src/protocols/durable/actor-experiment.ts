@@ -1,7 +1,7 @@
 import { pause, type Random } from '../../../actors/core/world.ts';
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
 import { placeAmong } from '../../durable/messages/placement.ts';
-import type { Injector, Strike, WeightedStrikes } from '../../tools/simulation/faults/fault.ts';
+import type { Injection, Injector, WeightedInjections } from '../../tools/simulation/faults/fault.ts';
 import type { FaultName } from '../../tools/simulation/faults/index.ts';
 import { pick } from '../../tools/simulation/pick.ts';
 import type { System, SystemOptions } from '../../tools/simulation/system.ts';
@@ -25,7 +25,7 @@ import { Mover } from './partitions/mover.ts';
 import { ProbeWorkload } from './partitions/probe-workload.ts';
 import { PauseWorkload } from './pauses/pause-workload.ts';
 import { InboxWorkload } from './postgres/inbox-workload.ts';
-import { postgresStrikes } from './postgres/postgres-faults.ts';
+import { postgresInjections } from './postgres/postgres-faults.ts';
 import { QueueWorkload } from './queues/queue-workload.ts';
 import { checkWhenSettled, type SettleLimits } from './recorder/check-history.ts';
 import { countSituations } from './recorder/count-situations.ts';
@@ -207,9 +207,9 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     };
   }
 
-  get strikes(): NonNullable<System['strikes']> {
+  get injections(): NonNullable<System['injections']> {
     const onLink =
-      (draw: typeof drawDelay): Strike =>
+      (draw: typeof drawDelay): Injection =>
       async ({ random }) => {
         const links = [...this.world.links.values()];
         if (links.length > 0) draw(pick(random, links), random);
@@ -218,20 +218,20 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       this.world.crashExecutor(injector.randomNode(), injector.random.integer(0, this.world.executors - 1));
     const crashes = this.options.faults.crash ?? 0;
     const rollout = this.#rollout;
-    const deploys: WeightedStrikes =
+    const deploys: WeightedInjections =
       rollout === undefined ? [] : [[4 * crashes, (injector) => rollout.advance(injector)]];
-    const closes: WeightedStrikes = this.world.settings.partitioned
+    const closes: WeightedInjections = this.world.settings.partitioned
       ? [[2 * crashes, async (injector) => this.#mover!.restartGracefully(injector.randomNode())]]
       : [];
-    const strikes: Partial<Record<FaultName, WeightedStrikes>> = {
+    const injections: Partial<Record<FaultName, WeightedInjections>> = {
       delay: [[0.5, onLink(drawDelay)]],
       'client-loss': [[0.5, onLink(drawLoss)]],
       crash: [[2 * crashes, crashExecutor], ...deploys, ...closes],
     };
-    const postgres = this.#postgres && postgresStrikes(this.#postgres, this.options.faults);
+    const postgres = this.#postgres && postgresInjections(this.#postgres, this.options.faults);
     for (const name of Object.keys(postgres ?? {}) as FaultName[])
-      strikes[name] = [...(strikes[name] ?? []), ...postgres![name]!];
-    return strikes;
+      injections[name] = [...(injections[name] ?? []), ...postgres![name]!];
+    return injections;
   }
 
   start(): Promise<void> {

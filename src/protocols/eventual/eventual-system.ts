@@ -83,10 +83,10 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     return { ...counts, joined: this.#newcomers.joined, restores: this.#restores.count };
   }
 
-  get strikes() {
+  get injections() {
     const join = async (_injector: Injector) => this.#newcomers.joinNext();
     const { members = 0, restore = 0 } = this.options.faults;
-    return { members: [[members, join]], restore: this.#restores.strikes(restore) } as const;
+    return { members: [[members, join]], restore: this.#restores.injections(restore) } as const;
   }
 
   /** Starts the servers. In half of the runs, faults begin before the servers have discovered each other. */

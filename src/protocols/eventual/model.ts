@@ -21,9 +21,9 @@ import type { Action } from '../../tools/checks/linearizability/sequential-model
 import type { Judge } from '../../tools/model-checker/facts.ts';
 import {
   clientOf,
-  type SmallOperation,
-  type SmallProtocol,
-} from '../../tools/model-checker/small-protocol.ts';
+  type ModelOperation,
+  type ProtocolModel,
+} from '../../tools/model-checker/protocol-model.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
 import { NEVER_MS } from '../replicated-log/model.ts';
 import { AcknowledgedWritesAreDurable } from './invariants/acknowledged-writes-are-durable.ts';
@@ -49,7 +49,7 @@ interface ServerView {
  * The eventually consistent store. Each client writes to a different server. With three or more operations,
  * the last one reads the first write.
  */
-export const eventualModel: SmallProtocol = {
+export const eventualModel: ProtocolModel = {
   name: 'eventual',
   program: () =>
     eventualProgram({
@@ -80,7 +80,7 @@ export const eventualModel: SmallProtocol = {
     ),
 };
 
-function put(index: number, server: string): SmallOperation {
+function put(index: number, server: string): ModelOperation {
   const value = String(index + 1);
   const client = clientOf(index);
   const attach: Attach = { type: 'attach', id: index };
@@ -107,7 +107,7 @@ function put(index: number, server: string): SmallOperation {
  * Creates a read by the first writer at another server. The read must return that write, a later write or a
  * concurrent write.
  */
-function read(index: number, nodes: readonly string[]): SmallOperation {
+function read(index: number, nodes: readonly string[]): ModelOperation {
   const client = clientOf(index);
   const message: Read = { type: 'read', id: index, past: [[Number(nodes[0]), 1, 1]], keys: [KEY] };
   return {

@@ -1,4 +1,4 @@
-import type { Injector, WeightedStrikes } from '../../tools/simulation/faults/fault.ts';
+import type { Injector, WeightedInjections } from '../../tools/simulation/faults/fault.ts';
 import { pick } from '../../tools/simulation/pick.ts';
 import { hasDamagedDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import type { ServerCopy, WatchedServers } from './watched-servers.ts';
@@ -21,7 +21,7 @@ export class Restores {
     return this.#count;
   }
 
-  strikes(weight: number): WeightedStrikes {
+  injections(weight: number): WeightedInjections {
     return [
       [weight, async () => this.#copy()],
       [weight, (injector) => this.#restore(injector, injector.nodes)],

@@ -1,6 +1,6 @@
 import { loadProgram, type ProgramContext, type Starts } from '../../../actors/core/program.ts';
 import { pause } from '../../../actors/core/world.ts';
-import { type LifeEvent, SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
+import { type IncarnationEvent, SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import type { MemoryDisk } from '../../../actors/storage/memory-journal.ts';
 import type { ClientAnswer } from '../../../machines/eventual/client-messages.ts';
@@ -71,7 +71,7 @@ export class WatchedServers extends WatchedWorld {
       ...world,
       nodes: founders,
       program: program.reference,
-      onLife: (event, error) => this.#onLifecycleEvent(event, error),
+      onIncarnation: (event, error) => this.#onLifecycleEvent(event, error),
     });
     for (const node of founders) this.#watchDisks(node);
     this.#gateway = new Gateway(this.host, CLIENT_ROLE);
@@ -209,7 +209,7 @@ export class WatchedServers extends WatchedWorld {
     watchDisk(node, this.host.storeDiskOf(node), [store], runCheck);
   }
 
-  #onLifecycleEvent(event: LifeEvent, error: unknown): void {
+  #onLifecycleEvent(event: IncarnationEvent, error: unknown): void {
     if (event.event === 'member' && event.present) this.#watchDisks(event.node);
     if (event.event !== 'crash' || event.reason !== 'failed' || this.hasReadDamage(event.node, error)) return;
     // If a server fails to start, its start promise is rejected instead.

@@ -1,5 +1,5 @@
 import { paxosCommitProgram } from '../../../machines/paxos-commit/program.ts';
-import type { SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
+import type { ProtocolModel } from '../../tools/model-checker/protocol-model.ts';
 import { AcceptorDisks } from '../paxos/acceptor-disks.ts';
 import { PromisesAreMonotonic } from '../paxos/invariants/promises-are-monotonic.ts';
 import { isInState } from '../replicated-log/model.ts';
@@ -15,7 +15,7 @@ import {
 import { VotesAreChosen } from './invariants/votes-are-chosen.ts';
 
 /** Paxos Commit. Any node may be the leader, and all nodes except the first are followers. */
-export const paxosCommitModel: SmallProtocol = {
+export const paxosCommitModel: ProtocolModel = {
   ...TRANSACTION_PROTOCOL,
   name: 'paxos-commit',
   program: (nodes) =>

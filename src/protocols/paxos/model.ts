@@ -1,5 +1,5 @@
 import { paxosProgram } from '../../../machines/paxos/program.ts';
-import type { SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
+import type { ProtocolModel } from '../../tools/model-checker/protocol-model.ts';
 import {
   APPLICATIONS,
   claimApplied,
@@ -10,7 +10,7 @@ import {
 import { AcceptorDisks } from './acceptor-disks.ts';
 import { PromisesAreMonotonic } from './invariants/promises-are-monotonic.ts';
 
-export const paxosModel: SmallProtocol = {
+export const paxosModel: ProtocolModel = {
   ...REPLICATED_REGISTER,
   name: 'paxos',
   program: (nodes) =>

@@ -45,7 +45,14 @@ class PaxosRoles implements LogRoles {
   readonly instrument = forPaxos((program) => {
     const { node, inputs } = program;
     if (inputs.acceptor.hasLostJournal) this.#withoutJournal.add(node);
-    const acceptorActions = ['accept', 'promise', 'answerReadCheck', 'collect', 'recover', 'compareLives'];
+    const acceptorActions = [
+      'accept',
+      'promise',
+      'answerReadCheck',
+      'collect',
+      'recover',
+      'compareIncarnations',
+    ];
     watchActions(program, 'acceptor', acceptorActions, ({ context }) => this.#acceptors.set(node, context));
     watchActions(program, 'leader', ['handleRecovered'], () => this.#withoutJournal.delete(node));
     watchActions(program, 'replica', ['reportProgress'], ({ context }) => this.replicas.set(node, context));
@@ -80,7 +87,7 @@ class PaxosRoles implements LogRoles {
     return nonZero([
       ...Array.from(
         this.#acceptors,
-        ([node, { accepted, acceptedBytes, floor, keptFrom, cached, lives }]) => {
+        ([node, { accepted, acceptedBytes, floor, keptFrom, cached, incarnations }]) => {
           // A previous leader's proposal that later leaders never learned of is retained until its slot is
           // used.
           const applied = this.replicas.get(node)?.state.applied ?? 0;
@@ -91,8 +98,9 @@ class PaxosRoles implements LogRoles {
             'kept over the bound': floor - keptFrom - KEPT_SLOTS_MAX,
             cached: cached.size - accepted.size,
             // Each reply of this acceptor would cancel the votes of such a node.
-            'incarnations that their nodes have not reached': [...lives].filter(
-              ([other, life]) => life > (this.#acceptors.get(other)?.life ?? life),
+            'incarnations that their nodes have not reached': [...incarnations].filter(
+              ([other, incarnation]) =>
+                incarnation > (this.#acceptors.get(other)?.incarnation ?? incarnation),
             ).length,
           };
           return [node, sizes] as const;

@@ -2,7 +2,7 @@ import { addressOf } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
 import type { SetMembers } from '../../../machines/raft/messages.ts';
 import { raftProgram } from '../../../machines/raft/program.ts';
-import type { SmallOperation, SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
+import type { ModelOperation, ProtocolModel } from '../../tools/model-checker/protocol-model.ts';
 import { watchActions } from '../../tools/simulation/watch/instrumented-program.ts';
 import {
   APPLICATIONS,
@@ -15,7 +15,7 @@ import { forRaft } from '../shared/instruments.ts';
 import { TermsAreMonotonic } from './invariants/terms-are-monotonic.ts';
 import { ServerDisks } from './server-disks.ts';
 
-export const raftModel: SmallProtocol = {
+export const raftModel: ProtocolModel = {
   ...REPLICATED_REGISTER,
   name: 'raft',
   program: (nodes) =>
@@ -42,7 +42,7 @@ export const raftModel: SmallProtocol = {
  * Raft with a membership change after the first write, which removes the first and the last node from the
  * voters.
  */
-export const raftMembersModel: SmallProtocol = {
+export const raftMembersModel: ProtocolModel = {
   ...raftModel,
   name: 'raft-members',
   operations: (count, nodes) => {
@@ -55,7 +55,7 @@ export const raftMembersModel: SmallProtocol = {
  * Creates a membership change. The message has no response, because administrators poll the cluster status
  * instead.
  */
-function change(voters: readonly string[]): SmallOperation {
+function change(voters: readonly string[]): ModelOperation {
   const message: SetMembers = { type: 'setMembers', voters };
   return {
     name: `make ${voters.join(', ')} the voters`,

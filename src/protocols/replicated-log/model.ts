@@ -13,9 +13,9 @@ import type { MakeClaim } from '../../tools/model-checker/claims.ts';
 import {
   type Asked,
   clientOf,
-  type SmallOperation,
-  type SmallProtocol,
-} from '../../tools/model-checker/small-protocol.ts';
+  type ModelOperation,
+  type ProtocolModel,
+} from '../../tools/model-checker/protocol-model.ts';
 import { identityOf } from '../../tools/simulation/watch/disk-watch.ts';
 import type { Instrument } from '../../tools/simulation/watch/instrumented-program.ts';
 import { forReplicas } from '../shared/instruments.ts';
@@ -30,7 +30,7 @@ export const REPLICATED_REGISTER = {
   describe: describeState,
   prepare: openSessions,
   operations: registerOperations,
-} satisfies Partial<SmallProtocol>;
+} satisfies Partial<ProtocolModel>;
 
 /** An interval longer than any exploration. */
 export const NEVER_MS = 1e9;
@@ -83,13 +83,13 @@ function openSessions(operations: number): readonly Asked[] {
  * Returns register writes, each from a different client. If there are several operations, the last one is a
  * read.
  */
-function registerOperations(count: number): readonly SmallOperation[] {
+function registerOperations(count: number): readonly ModelOperation[] {
   return Array.from({ length: count }, (_, index) =>
     index > 0 && index === count - 1 ? read(index) : write(index),
   );
 }
 
-function write(index: number): SmallOperation {
+function write(index: number): ModelOperation {
   const session = index + 1;
   const value = String(session);
   const chunk = encodeChunk({
@@ -115,7 +115,7 @@ function write(index: number): SmallOperation {
   };
 }
 
-function read(index: number): SmallOperation {
+function read(index: number): ModelOperation {
   const message: Query = {
     type: 'query',
     id: index,

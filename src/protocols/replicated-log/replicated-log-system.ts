@@ -160,9 +160,12 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     };
   }
 
-  get strikes() {
+  get injections() {
     const { members = 0, restore = 0 } = this.options.faults;
-    return { members: [[members, restartRemoved]], restore: this.#restores?.strikes(restore) ?? [] } as const;
+    return {
+      members: [[members, restartRemoved]],
+      restore: this.#restores?.injections(restore) ?? [],
+    } as const;
   }
 
   readonly majorities: Majorities = {

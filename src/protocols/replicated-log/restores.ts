@@ -1,4 +1,4 @@
-import type { Injector, WeightedStrikes } from '../../tools/simulation/faults/fault.ts';
+import type { Injector, WeightedInjections } from '../../tools/simulation/faults/fault.ts';
 import { hasDamagedDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import type { ClientHistory } from './client-history.ts';
 import type { DiskCopy } from './disk-history.ts';
@@ -41,7 +41,7 @@ export class Restores {
     return this.#count;
   }
 
-  strikes(weight: number): WeightedStrikes {
+  injections(weight: number): WeightedInjections {
     const copyAndConnect = async () => {
       this.copy();
       this.#options.addClient();

@@ -1,6 +1,6 @@
 import { loadProgram, type ProgramContext } from '../../../actors/core/program.ts';
 import {
-  type LifeEvent,
+  type IncarnationEvent,
   SimulatedHost,
   type SimulatedHostOptions,
 } from '../../../actors/hosts/simulated/index.ts';
@@ -114,7 +114,7 @@ export class WatchedCluster extends WatchedWorld {
         ...world,
         nodes: names,
         program: program.reference,
-        onLife: (event, error) => this.#onLifecycleEvent(event, error),
+        onIncarnation: (event, error) => this.#onLifecycleEvent(event, error),
       },
       keepsRemoved,
     );
@@ -246,7 +246,7 @@ export class WatchedCluster extends WatchedWorld {
     if (this.#installed.delete(node)) check('after a restart');
   }
 
-  #onLifecycleEvent(event: LifeEvent, error: unknown): void {
+  #onLifecycleEvent(event: IncarnationEvent, error: unknown): void {
     if (event.event === 'member' && event.present) {
       this.#watchDisks(event.node);
       this.notifyDistantClients(event.node);

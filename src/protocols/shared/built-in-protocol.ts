@@ -1,5 +1,5 @@
 import type { ViewedProtocol } from '../../tools/inspector/protocol-display.ts';
-import type { ModelledProtocol } from '../../tools/model-checker/small-protocol.ts';
+import type { ModelledProtocol } from '../../tools/model-checker/protocol-model.ts';
 
 /** Everything that the simulator, the model checker and the inspector know about a protocol of clusters. */
 export type BuiltInProtocol = ModelledProtocol & ViewedProtocol;

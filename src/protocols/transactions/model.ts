@@ -16,9 +16,9 @@ import type { Action } from '../../tools/checks/linearizability/sequential-model
 import type { Judge } from '../../tools/model-checker/facts.ts';
 import {
   clientOf,
-  type SmallOperation,
-  type SmallProtocol,
-} from '../../tools/model-checker/small-protocol.ts';
+  type ModelOperation,
+  type ProtocolModel,
+} from '../../tools/model-checker/protocol-model.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
 import type { AcceptorDisks } from '../paxos/acceptor-disks.ts';
 import type { GroupDisks } from './group-disks.ts';
@@ -36,7 +36,7 @@ export const TRANSACTION_PROTOCOL = {
   view: viewNode,
   settle,
   prepare: () => [],
-} satisfies Partial<SmallProtocol>;
+} satisfies Partial<ProtocolModel>;
 
 /** Timing settings under which all retries are due at the same time. */
 export const TIMES = {
@@ -56,7 +56,7 @@ export function transactionOperations(
   count: number,
   nodes: readonly string[],
   coordinators: readonly string[] | undefined,
-): readonly SmallOperation[] {
+): readonly ModelOperation[] {
   const of = coordinators === undefined ? {} : { of: coordinators };
   return Array.from({ length: count }, (_, index) => {
     if (index > 1 && index === count - 1) return read(index, nodes.slice(1));
@@ -65,7 +65,7 @@ export function transactionOperations(
 }
 
 /** Creates an operation that writes all keys, conditionally if an `expected` value is given. */
-function write(index: number, expected: string | undefined): SmallOperation {
+function write(index: number, expected: string | undefined): ModelOperation {
   const value = String(index + 1);
   const transaction = encodeTransaction({
     reads: [],
@@ -103,7 +103,7 @@ function write(index: number, expected: string | undefined): SmallOperation {
   };
 }
 
-function read(index: number, followers: readonly string[]): SmallOperation {
+function read(index: number, followers: readonly string[]): ModelOperation {
   const message: Read = { type: 'read', id: index, keys: KEYS };
   return {
     name: 'read',

@@ -1,4 +1,4 @@
-import type { Injector, WeightedStrikes } from '../../tools/simulation/faults/fault.ts';
+import type { Injector, WeightedInjections } from '../../tools/simulation/faults/fault.ts';
 import { Runner } from '../../tools/simulation/runner.ts';
 import type { ClientRecords, RecordLengths } from './client-records.ts';
 import type { ClusterCopy, WatchedTransactions } from './watched-transactions.ts';
@@ -23,7 +23,7 @@ export class Restores {
     return this.#count;
   }
 
-  strikes(weight: number): WeightedStrikes {
+  injections(weight: number): WeightedInjections {
     return [
       [weight, async () => this.copy()],
       [weight, (injector) => this.#restore(injector)],

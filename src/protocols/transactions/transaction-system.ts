@@ -9,7 +9,7 @@ import type { Majorities, System, SystemOptions } from '../../tools/simulation/s
 import { difference, Violation } from '../../tools/simulation/violation.ts';
 import { ClusterSystem } from '../shared/watched-world.ts';
 import { ClientRecords } from './client-records.ts';
-import { commitStrikes } from './commit-strikes.ts';
+import { commitInjections } from './commit-injections.ts';
 import { storedOn } from './group-disks.ts';
 import { addOverSlowLinks } from './invariants/joining-nodes-complete.ts';
 import { Operator } from './operator.ts';
@@ -110,11 +110,11 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
     return this.world.invariants.exerciseOutageMsMax;
   }
 
-  get strikes() {
+  get injections() {
     const { faults } = this.options;
     return {
-      ...commitStrikes(this.world, faults),
-      restore: this.#restores?.strikes(faults.restore ?? 0) ?? [],
+      ...commitInjections(this.world, faults),
+      restore: this.#restores?.injections(faults.restore ?? 0) ?? [],
     };
   }
 

@@ -1,6 +1,6 @@
 import type { Envelope } from '../../../actors/core/address.ts';
 import type { Effect, Effects } from '../../../actors/core/effects.ts';
-import { type LifeEvent, SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
+import { type IncarnationEvent, SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
 import {
   type Opened,
   type Outcomes,
@@ -104,7 +104,7 @@ export class WatchedTransactions extends WatchedWorld {
       nodes,
       program: program.reference,
       damaged: 'refuse',
-      onLife: (event, error) => this.#onLifecycleEvent(event, error),
+      onIncarnation: (event, error) => this.#onLifecycleEvent(event, error),
     });
     this.#createWatchers = () =>
       new Watchers(protocol.invariants(nodes), isCopied ? new DiskHistory(this.host) : undefined);
@@ -186,7 +186,7 @@ export class WatchedTransactions extends WatchedWorld {
       watchDisk(`${name}~store`, this.host.storeDiskOf(name), [diskHistory], runCheck);
   }
 
-  #onLifecycleEvent(event: LifeEvent, error: unknown): void {
+  #onLifecycleEvent(event: IncarnationEvent, error: unknown): void {
     if (event.event === 'member' && event.present) {
       this.#watchDisks(event.node);
       this.notifyDistantClients(event.node);

@@ -1,5 +1,5 @@
 import { twoPhaseCommitProgram } from '../../../machines/two-phase-commit/program.ts';
-import type { SmallProtocol } from '../../tools/model-checker/small-protocol.ts';
+import type { ProtocolModel } from '../../tools/model-checker/protocol-model.ts';
 import { GroupDisks } from '../transactions/group-disks.ts';
 import { CommitsHaveAllVotes } from '../transactions/invariants/commits-have-all-votes.ts';
 import { DecisionAgreement } from '../transactions/invariants/decision-agreement.ts';
@@ -13,7 +13,7 @@ import {
 } from '../transactions/model.ts';
 
 /** Two-phase commit. The first node is the leader and the others are followers. */
-export const twoPhaseCommitModel: SmallProtocol = {
+export const twoPhaseCommitModel: ProtocolModel = {
   ...TRANSACTION_PROTOCOL,
   name: '2pc',
   program: (nodes) => twoPhaseCommitProgram({ nodes, settings: TIMES }),

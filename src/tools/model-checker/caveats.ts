@@ -1,9 +1,9 @@
+import type { ClusterModel } from './cluster-model.ts';
 import type { Explanation } from './counterexamples/explanation.ts';
 import type { Coverage, RolePart } from './nodes/coverage.ts';
 import { BRANCHING } from './nodes/draws.ts';
 import type { Passes } from './search/passes.ts';
 import { LONG_PASS } from './search/passes.ts';
-import type { SmallWorld } from './small-world.ts';
 
 const ADDITIONS =
   'shared turns, messages during a flush, lost responses, overtaken requests and crashes within a turn';
@@ -15,13 +15,13 @@ const CONSTRAINED =
 
 /** Returns what a finished exploration cannot vouch for, beyond its bounds. */
 export function caveatsOf(
-  { protocol: { own }, nodes: { used }, operations, names, liveness, checks, coverage }: SmallWorld,
+  { protocol: { user }, nodes: { used }, operations, names, liveness, checks, coverage }: ClusterModel,
   passes: Passes,
   deadlock: Explanation | undefined,
 ): string[] {
   const { space, isWhole, found } = passes.main;
   const caveats = used.fixedDraws ? [FIXED_DRAWS] : [];
-  if (found !== undefined && own?.readsTime)
+  if (found !== undefined && user?.readsTime)
     caveats.push('messages took no time, so successive steps can read the same time');
   if (found !== undefined) return caveats;
   if (deadlock !== undefined)
@@ -38,23 +38,23 @@ export function caveatsOf(
     caveats.push(`${ADDITIONS} cost 2 surprises, and were not explored`);
   if (checks?.hasCutRuns) caveats.push(CONSTRAINED);
   caveats.push(
-    ...undecidedGoals([...(own?.unreached ?? [])], isWhole, used.fixedDraws),
-    ...(own?.caveats(operations.filter((_, index) => !coverage.answered.has(index))) ?? []),
-    ...(own?.doubts() ?? []),
+    ...undecidedGoals([...(user?.unreached ?? [])], isWhole, used.fixedDraws),
+    ...(user?.caveats(operations.filter((_, index) => !coverage.answered.has(index))) ?? []),
+    ...(user?.doubts() ?? []),
     ...liveness.notes,
     ...omissionsOf(coverage, passes),
   );
   if (
-    !(space.reorders && own?.faults.overtakes !== false) &&
+    !(space.reorders && user?.faults.overtakes !== false) &&
     operations.length > 1 &&
     new Set(operations.flatMap(({ of = names }) => of)).size > 1
   )
     caveats.push(
       'requests to different nodes can overtake each other without a fault, but only `reorders` explores that, and not for `duplication` alone. Otherwise, explore `operations` in other orders too',
     );
-  if (own?.assumes.crashStop && space.crashes === 0)
+  if (user?.assumes.crashStop && space.crashes === 0)
     caveats.push('no node crashed despite crashStop, because `faults` or the bounds allow no crash');
-  if (own?.assumes.timelyMessages)
+  if (user?.assumes.timelyMessages)
     caveats.push(
       'the protocol assumes timelyMessages, so races between messages and timers were not explored',
     );

@@ -4,8 +4,8 @@ import { type AnyAction, hasOrder } from '../checks/linearizability/linearizabil
 import type { Action } from '../checks/linearizability/sequential-models.ts';
 import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
-import type { Tracked } from './own/tracked.ts';
-import type { SmallOperation } from './small-protocol.ts';
+import type { ModelOperation } from './protocol-model.ts';
+import type { Tracked } from './user-protocol/tracked.ts';
 
 /** The state of an operation. */
 type Progress =
@@ -46,7 +46,7 @@ export interface ClientHistory {
 
 /** Interns the combined histories of all clients, so that equal histories are the same object. */
 export class ClientHistories {
-  readonly #operations: readonly SmallOperation[];
+  readonly #operations: readonly ModelOperation[];
   readonly #all = new Interned<ClientHistory>();
   readonly #frames: Frames;
   /** Memoizes the histories after a frame, by the numbers of both. */
@@ -54,7 +54,7 @@ export class ClientHistories {
   readonly #tracked: Tracked;
   readonly first: ClientHistory;
 
-  constructor(operations: readonly SmallOperation[], frames: Frames, tracked: Tracked) {
+  constructor(operations: readonly ModelOperation[], frames: Frames, tracked: Tracked) {
     this.#tracked = tracked;
     this.#frames = frames;
     this.#operations = operations;
@@ -70,7 +70,7 @@ export class ClientHistories {
     return this.#all.at(number);
   }
 
-  operationAt(index: number): SmallOperation {
+  operationAt(index: number): ModelOperation {
     return this.#operations[index]!;
   }
 

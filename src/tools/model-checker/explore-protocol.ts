@@ -3,9 +3,9 @@ import { emitWarning } from '../../../actors/support/inert.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, countMax, flag, optionsOf } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
-import { SMALL_PROTOCOL_NAMES, type SmallProtocolName } from '../built-in-protocols.ts';
-import { loadDefinedProtocol } from '../simulation/own-protocol/load-protocol.ts';
+import { PROTOCOL_MODEL_NAMES, type ProtocolModelName } from '../built-in-protocols.ts';
 import { exploreCommandFor } from '../simulation/swarm/commands.ts';
+import { loadDefinedProtocol } from '../simulation/user-protocol/load-protocol.ts';
 import {
   BOUND_RULES,
   type Explored,
@@ -92,8 +92,8 @@ export type NamedSettings = { readonly protocol: string } & {
     | undefined;
 };
 
-export function isBuiltIn(protocol: unknown): protocol is SmallProtocolName {
-  return SMALL_PROTOCOL_NAMES.some((name) => name === protocol);
+export function isBuiltIn(protocol: unknown): protocol is ProtocolModelName {
+  return PROTOCOL_MODEL_NAMES.some((name) => name === protocol);
 }
 
 /** Loads the protocol, if it is a module. */

@@ -12,34 +12,34 @@ import {
   required,
   whole,
 } from '../../../actors/support/options.ts';
-import { SMALL_PROTOCOL_NAMES, type SmallProtocolName } from '../built-in-protocols.ts';
+import { PROTOCOL_MODEL_NAMES, type ProtocolModelName } from '../built-in-protocols.ts';
 import { INSTRUMENTS } from '../simulation/experiment.ts';
 import { loadProtocol } from '../simulation/load-protocol.ts';
-import type { DefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
-import type { ProtocolDefinition } from '../simulation/own-protocol/definition.ts';
-import { BadProtocolError } from '../simulation/own-protocol/mistakes.ts';
+import type { DefinedProtocol } from '../simulation/user-protocol/define-protocol.ts';
+import type { ProtocolDefinition } from '../simulation/user-protocol/definition.ts';
+import { BadProtocolError } from '../simulation/user-protocol/mistakes.ts';
 import { Violation } from '../simulation/violation.ts';
 import type { Instrument } from '../simulation/watch/instrumented-program.ts';
 import { caveatsOf } from './caveats.ts';
+import { type ClusterModel, createClusterModel } from './cluster-model.ts';
 import { type EventTrace, traceEvents } from './counterexamples/event-trace.ts';
 import { type Explanation, explain } from './counterexamples/explanation.ts';
 import { shorten } from './counterexamples/shorten.ts';
 import type { NamesByRole } from './nodes/coverage.ts';
-import { defaultBoundsOf, smallProtocolOf } from './own/small-protocol-of.ts';
-import type { Tracked } from './own/tracked.ts';
-import { UntrackedError } from './own/tracked.ts';
+import type { ModelledProtocol, PossibleFaults, ProtocolModel } from './protocol-model.ts';
 import type { Bounds, LeftOut, Space } from './search/bounds.ts';
 import { Passes } from './search/passes.ts';
 import type { Finding, SearchProgress, Trail } from './search/search.ts';
-import type { ModelledProtocol, PossibleFaults, SmallProtocol } from './small-protocol.ts';
-import { createSmallWorld, type SmallWorld } from './small-world.ts';
+import { defaultBoundsOf, protocolModelOf } from './user-protocol/protocol-model-of.ts';
+import type { Tracked } from './user-protocol/tracked.ts';
+import { UntrackedError } from './user-protocol/tracked.ts';
 import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
 import { COUNTS, NO_COUNTS } from './world-state.ts';
 
-/** The size of the cluster to model-check (a "small world") and the bounds of the exploration. */
-export interface SmallWorldSettings extends Partial<Bounds> {
+/** The size of the cluster to model-check and the bounds of the exploration. */
+export interface ModelSettings extends Partial<Bounds> {
   /** The name of a built-in protocol, the result of `defineProtocol`, or a description of another protocol. */
-  readonly protocol: SmallProtocolName | DefinedProtocol | SmallProtocol;
+  readonly protocol: ProtocolModelName | DefinedProtocol | ProtocolModel;
   /** The number of nodes. Defaults to 3, or to the smallest of a defined protocol's `sizes`. */
   readonly nodes?: number;
   /** The number of client operations. Defaults to 2, or to all `operations` of a defined protocol. */
@@ -54,12 +54,12 @@ export interface SmallWorldSettings extends Partial<Bounds> {
 }
 
 const PROTOCOL: Rule = {
-  expected: `one of ${SMALL_PROTOCOL_NAMES.join(', ')}, or an object that describes a protocol`,
-  accepts: (value) => SMALL_PROTOCOL_NAMES.some((name) => name === value) || object.accepts(value),
+  expected: `one of ${PROTOCOL_MODEL_NAMES.join(', ')}, or an object that describes a protocol`,
+  accepts: (value) => PROTOCOL_MODEL_NAMES.some((name) => name === value) || object.accepts(value),
 };
 
 /** Options for {@link exploreSmallWorld}. */
-export interface ExploreOptions extends SmallWorldSettings {
+export interface ExploreOptions extends ModelSettings {
   /** Whether to explore independent events in only one order (partial-order reduction). Defaults to true. */
   readonly reduces?: boolean;
   /**
@@ -149,7 +149,7 @@ export interface Explored extends SearchProgress {
   readonly found: { readonly story: Explanation; readonly events: readonly WorldEvent[] } | undefined;
 }
 
-/** The size of a small world, and its bounds other than `surprises`. */
+/** The size of a model, and its bounds other than `surprises`. */
 export interface WorldBounds extends Omit<Bounds, 'surprises'> {
   /** The number of nodes. */
   readonly nodes: number;
@@ -198,26 +198,26 @@ const ALL_FAULTS: PossibleFaults = {
  */
 export async function exploreSmallWorld(options: ExploreOptions): Promise<Explored> {
   checkOptions(EXPLORE_OPTIONS, options);
-  return withSmallWorld(options, false, (small) => explore(small, options));
+  return withModel(options, false, (model) => explore(model, options));
 }
 
-async function explore(small: SmallWorld | Violation, options: ExploreOptions): Promise<Explored> {
+async function explore(model: ClusterModel | Violation, options: ExploreOptions): Promise<Explored> {
   const bounds = boundsOf(options);
-  if (small instanceof Violation) return foundAtStart(small, bounds);
-  const { own } = small.protocol;
+  if (model instanceof Violation) return foundAtStart(model, bounds);
+  const { user } = model.protocol;
   const { surprises, alternates = false, statesMax = STATES_MAX, isOver = () => false } = options;
   const passes = new Passes(
-    small,
+    model,
     { ...bounds, surprises },
     {
       alternates,
-      mayAddTimers: own !== undefined && options.timers === undefined,
+      mayAddTimers: user !== undefined && options.timers === undefined,
       faults: {
-        ...(own?.faults ?? ALL_FAULTS),
+        ...(user?.faults ?? ALL_FAULTS),
         ...(options.retries !== undefined && { losesResponses: true }),
       },
       // An invariant that remembers, or a constraint, can distinguish the orders of independent events.
-      reduces: (options.reduces ?? true) && !own?.remembers && own?.constraint === undefined,
+      reduces: (options.reduces ?? true) && !user?.remembers && user?.constraint === undefined,
     },
   );
   const progress = (): SearchProgress => {
@@ -241,8 +241,8 @@ async function explore(small: SmallWorld | Violation, options: ExploreOptions): 
     return overMs !== undefined && realClock.now() - overMs > SHORTENING_MS_MAX;
   };
   const explained = (found: Finding | undefined) =>
-    found && counterexampleOf(small, options, found, isTooLate);
-  const unreached = [...(own?.unreached ?? [])];
+    found && counterexampleOf(model, options, found, isTooLate);
+  const unreached = [...(user?.unreached ?? [])];
   const deadlock = await explained(
     finding ? undefined : passes.results.find((each) => each.deadlock)?.deadlock,
   );
@@ -253,8 +253,8 @@ async function explore(small: SmallWorld | Violation, options: ExploreOptions): 
     isWhole,
     leftOut,
     unreached,
-    neverEntered: small.coverage.unreached('state'),
-    neverFired: small.coverage.unreached('delay'),
+    neverEntered: model.coverage.unreached('state'),
+    neverFired: model.coverage.unreached('delay'),
     bounds: finding && (alternates || space.timers > bounds.timers) ? within(space) : bounds,
     areBasicRunsWhole: passes.areBasicRunsWhole,
     passes: passes.summary.map(({ space, states, bySurprises, isWhole }) => ({
@@ -265,12 +265,12 @@ async function explore(small: SmallWorld | Violation, options: ExploreOptions): 
       bySurprises,
       isWhole,
     })),
-    caveats: [...caveatsOf(small, passes, deadlock?.story), ...(counterexample?.story.notes ?? [])],
-    nodeStates: small.nodes.size,
-    nodeSteps: small.nodes.steps,
+    caveats: [...caveatsOf(model, passes, deadlock?.story), ...(counterexample?.story.notes ?? [])],
+    nodeStates: model.nodes.size,
+    nodeSteps: model.nodes.steps,
     // Other random numbers might reach the goals, which a caveat says.
-    found: isWhole ? missedGoals(small.nodes.used.fixedDraws ? [] : unreached) : counterexample,
-    isConstrained: small.checks?.hasCutRuns ?? false,
+    found: isWhole ? missedGoals(model.nodes.used.fixedDraws ? [] : unreached) : counterexample,
+    isConstrained: model.checks?.hasCutRuns ?? false,
   };
 }
 
@@ -281,13 +281,13 @@ function missedGoals(names: readonly string[]): Explored['found'] {
 }
 
 async function counterexampleOf(
-  small: SmallWorld,
-  settings: SmallWorldSettings,
+  model: ClusterModel,
+  settings: ModelSettings,
   found: Finding,
   isTooLate: () => boolean,
 ): Promise<Explored['found']> {
-  const events = await shorten(small, eventsOf(found.trail), found.violation, isTooLate);
-  const story = await replaySmallWorld(settings, events);
+  const events = await shorten(model, eventsOf(found.trail), found.violation, isTooLate);
+  const story = await replayModel(settings, events);
   if (story.violation === undefined)
     throw new BadProtocolError(
       `${found.violation.message}: the violation does not recur on replay, so distinct states were treated as equal. ` +
@@ -303,38 +303,38 @@ async function counterexampleOf(
  * ```ts
  * const settings = { protocol: 'raft', nodes: 3 } as const;
  * const { found } = await exploreSmallWorld(settings);
- * if (found !== undefined) console.log((await replaySmallWorld(settings, found.events)).lines.join('\n'));
+ * if (found !== undefined) console.log((await replayModel(settings, found.events)).lines.join('\n'));
  * ```
  */
-export async function replaySmallWorld(
-  settings: SmallWorldSettings,
+export async function replayModel(
+  settings: ModelSettings,
   events: readonly WorldEvent[],
 ): Promise<Explanation> {
   checkOptions(EXPLORE_OPTIONS, settings);
-  return withSmallWorld(settings, true, async (small) =>
-    small instanceof Violation ? { violation: small, lines: [] } : explain(small, events),
+  return withModel(settings, true, async (model) =>
+    model instanceof Violation ? { violation: model, lines: [] } : explain(model, events),
   );
 }
 
 /**
- * Replays events like {@link replaySmallWorld}, and returns them as a trace.
+ * Replays events like {@link replayModel}, and returns them as a trace.
  * @throws Violation if the nodes violate an invariant as soon as they start.
  */
-export async function traceSmallWorld(
-  settings: SmallWorldSettings,
+export async function traceModel(
+  settings: ModelSettings,
   events: readonly WorldEvent[],
 ): Promise<EventTrace> {
-  return withSmallWorld(settings, true, (small) => {
-    if (small instanceof Violation) throw small;
-    return traceEvents(small, events);
+  return withModel(settings, true, (model) => {
+    if (model instanceof Violation) throw model;
+    return traceEvents(model, events);
   });
 }
 
-function definitionOf({ protocol }: SmallWorldSettings): ProtocolDefinition | undefined {
+function definitionOf({ protocol }: ModelSettings): ProtocolDefinition | undefined {
   return typeof protocol === 'object' && 'definition' in protocol ? protocol.definition : undefined;
 }
 
-function boundsOf(settings: SmallWorldSettings): WorldBounds {
+function boundsOf(settings: ModelSettings): WorldBounds {
   const definition = definitionOf(settings);
   const defaults = {
     ...DEFAULT_BOUNDS,
@@ -355,15 +355,15 @@ function withBounds(defaults: WorldBounds, given: Partial<WorldBounds>): WorldBo
 }
 
 /** Calls `use` with a new world, and again with another one whenever the user's code needs more of the state. */
-async function withSmallWorld<Result>(
-  settings: SmallWorldSettings,
+async function withModel<Result>(
+  settings: ModelSettings,
   isTraced: boolean,
-  use: (small: SmallWorld | Violation) => Promise<Result>,
+  use: (model: ClusterModel | Violation) => Promise<Result>,
 ): Promise<Result> {
   let tracked: Tracked = { messages: false, responses: false, time: false };
   for (;;) {
     try {
-      return await use(await smallWorldOf(settings, isTraced, tracked));
+      return await use(await clusterModelOf(settings, isTraced, tracked));
     } catch (error) {
       if (!(error instanceof UntrackedError)) throw error;
       tracked = { ...tracked, [error.part]: true };
@@ -372,21 +372,21 @@ async function withSmallWorld<Result>(
 }
 
 /** Creates the world in which an exploration starts. Returns the violation if one occurs during setup. */
-async function smallWorldOf(
-  settings: SmallWorldSettings,
+async function clusterModelOf(
+  settings: ModelSettings,
   isTraced: boolean,
   tracked: Tracked,
-): Promise<SmallWorld | Violation> {
+): Promise<ClusterModel | Violation> {
   const { protocol, instruments = [], after = [] } = settings;
   const { nodes, operations } = boundsOf(settings);
   const description =
     typeof protocol === 'string'
       ? ((await loadProtocol(protocol)) as ModelledProtocol).model
       : 'definition' in protocol
-        ? smallProtocolOf(protocol.definition, nodes, instruments, tracked.time)
+        ? protocolModelOf(protocol.definition, nodes, instruments, tracked.time)
         : protocol;
   try {
-    return await createSmallWorld({
+    return await createClusterModel({
       protocol: description,
       nodes,
       operations,

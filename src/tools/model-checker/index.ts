@@ -22,11 +22,11 @@ export {
   type ExploredPass,
   type ExploreOptions,
   exploreSmallWorld,
-  replaySmallWorld,
-  type SmallWorldSettings,
+  type ModelSettings,
+  replayModel,
   type WorldBounds,
 } from './explore.ts';
 export type { FairEvents } from './liveness/liveness-check.ts';
 export type { NamesByRole } from './nodes/coverage.ts';
-export type { Asked, SmallOperation, SmallProtocol } from './small-protocol.ts';
+export type { Asked, ModelOperation, ProtocolModel } from './protocol-model.ts';
 export type { WorldEvent } from './world-events.ts';

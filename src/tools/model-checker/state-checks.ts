@@ -1,11 +1,11 @@
-import type { ClusterSource } from '../simulation/own-protocol/cluster-states.ts';
+import type { ClusterSource } from '../simulation/user-protocol/cluster-states.ts';
 import { type Violation, violationIn } from '../simulation/violation.ts';
 import { slowResponsesIn } from './client-histories.ts';
 import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
-import type { Tracked } from './own/tracked.ts';
-import { UntrackedError } from './own/tracked.ts';
-import type { OwnProtocol, StateCopy } from './small-protocol.ts';
+import type { StateCopy, UserProtocolModel } from './protocol-model.ts';
+import type { Tracked } from './user-protocol/tracked.ts';
+import { UntrackedError } from './user-protocol/tracked.ts';
 import type { WorldState } from './world-state.ts';
 import { framesInFlight } from './world-state.ts';
 
@@ -21,14 +21,14 @@ interface Checked {
  * a closure and cannot be compared. With such invariants, runs count as equal only if all their states were.
  */
 export class StateChecks {
-  readonly #protocol: OwnProtocol;
+  readonly #protocol: UserProtocolModel;
   readonly #frames: Frames;
   readonly #tracked: Tracked;
   readonly #checked = new Interned<Checked | undefined>();
   readonly #withinConstraint = new Map<string, boolean>();
   #untracked: UntrackedError | undefined;
 
-  constructor(protocol: OwnProtocol, frames: Frames, tracked: Tracked) {
+  constructor(protocol: UserProtocolModel, frames: Frames, tracked: Tracked) {
     this.#protocol = protocol;
     this.#frames = frames;
     this.#tracked = tracked;

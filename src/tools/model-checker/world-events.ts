@@ -48,7 +48,7 @@ export interface CheckEvent {
   readonly kind: 'rest' | 'eventually';
 }
 
-/** An event that the model checker can apply to a small world. */
+/** An event that the model checker can apply to a model. */
 export type WorldEvent = Variation & Cause;
 
 type Cause =

@@ -3,8 +3,8 @@ import type { Message } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import { downMaxOf } from '../simulation/fault-injector.ts';
-import type { Assumptions } from '../simulation/own-protocol/definition.ts';
-import { userLocationOf } from '../simulation/own-protocol/mistakes.ts';
+import type { Assumptions } from '../simulation/user-protocol/definition.ts';
+import { userLocationOf } from '../simulation/user-protocol/mistakes.ts';
 import { Violation } from '../simulation/violation.ts';
 import type { ClaimSets } from './claims.ts';
 import type { ClientHistories } from './client-histories.ts';
@@ -15,7 +15,7 @@ import { HOUR_MS } from './liveness/fair-run.ts';
 import type { Coverage } from './nodes/coverage.ts';
 import type { NodeInput } from './nodes/node-events.ts';
 import type { NodeState, NodeStates, Step } from './nodes/node-states.ts';
-import type { OwnProtocol, SmallOperation } from './small-protocol.ts';
+import type { ModelOperation, UserProtocolModel } from './protocol-model.ts';
 import type { StateChecks } from './state-checks.ts';
 import type { CheckEvent } from './world-events.ts';
 import {
@@ -46,13 +46,13 @@ import {
 
 interface WorldOptions {
   readonly names: readonly string[];
-  readonly operations: readonly SmallOperation[];
+  readonly operations: readonly ModelOperation[];
   readonly frames: Frames;
   readonly nodes: NodeStates;
   readonly facts: FactSets;
   readonly clients: ClientHistories;
   readonly claims: ClaimSets;
-  readonly own: OwnProtocol | undefined;
+  readonly user: UserProtocolModel | undefined;
   // The world of fair runs has none of the following.
   readonly checks?: StateChecks | undefined;
   readonly liveness?: LivenessChecks;
@@ -260,7 +260,7 @@ export class World {
   }
 
   #apply(state: WorldState, step: Step): Next {
-    const { names, own } = this.#options;
+    const { names, user } = this.#options;
     const { next, sent, answers, claims, failure } = step;
     const { index: node, phase } = next;
     if (failure instanceof Violation) return failure;
@@ -295,7 +295,7 @@ export class World {
       if (checked instanceof Violation) return checked;
       return new Violation(
         'linearizable',
-        own?.draw(this.clients.callsOf(clients.operations)) ??
+        user?.draw(this.clients.callsOf(clients.operations)) ??
           'no order of the operations explains the responses that clients received',
       );
     }
@@ -392,7 +392,7 @@ export class World {
   }
 
   get #msWithoutTimers(): number {
-    return this.#options.own?.readsTime ? HOUR_MS : 0;
+    return this.#options.user?.readsTime ? HOUR_MS : 0;
   }
 
   /** Advances all clocks together, from timer to timer, until a timer has an effect. */

@@ -5,8 +5,8 @@ import type { Commands } from '../scenario/command.ts';
 import { command } from '../scenario/command.ts';
 import { Language } from '../scenario/language.ts';
 import { type ClusterCommands, commandsOf, readCommand } from './cluster-commands.ts';
+import { CommandRecording } from './command-recording.ts';
 import { type ControlSession, controlCommands } from './control-commands.ts';
-import { Experiment } from './experiment.ts';
 import { isCausedByFault, isLocal, withRemedy } from './remedies.ts';
 import { SCHEDULING } from './script-writer.ts';
 import { type Interpreter, type LineContext, type Suggestions, untilAborted } from './shell.ts';
@@ -26,7 +26,7 @@ export interface ClusterShellOptions {
 export class ClusterShell implements Interpreter {
   readonly language: Language<ShellScope, ControlSession>;
   readonly #cluster: AnyCluster;
-  readonly #experiment: Experiment | undefined;
+  readonly #recording: CommandRecording | undefined;
   readonly #controls: Commands<ShellScope, ControlSession>;
   #scheduledCrashes = 0;
 
@@ -43,9 +43,9 @@ export class ClusterShell implements Interpreter {
   ) {
     const place = isLocal(cluster) ? 'local' : 'remote';
     this.#cluster = cluster;
-    this.#experiment =
-      place === 'local' ? new Experiment({ protocol, module, nodes: cluster.nodes }) : undefined;
-    this.#controls = controlCommands(this.#experiment);
+    this.#recording =
+      place === 'local' ? new CommandRecording({ protocol, module, nodes: cluster.nodes }) : undefined;
+    this.#controls = controlCommands(this.#recording);
     const inspectCommand = command<ShellScope, ShellOutput, []>({
       arguments: [],
       async act({ print, note }) {
@@ -91,10 +91,10 @@ export class ClusterShell implements Interpreter {
     const up = cluster.nodes.filter((node) => cluster.isUp(node));
     try {
       await untilAborted(act(session), context.signal);
-      this.#experiment?.record(recorded);
+      this.#recording?.record(recorded);
       if (SCHEDULING.includes(name)) this.#scheduledCrashes += 1;
     } catch (error) {
-      this.#experiment?.record({
+      this.#recording?.record({
         ...recorded,
         omission: isResult(name, error) ? undefined : 'it has not succeeded',
       });

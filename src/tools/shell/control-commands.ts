@@ -1,6 +1,6 @@
 import { type Commands, command, optional, quotable, word } from '../scenario/command.ts';
 import type { Language } from '../scenario/language.ts';
-import type { Experiment } from './experiment.ts';
+import type { CommandRecording } from './command-recording.ts';
 import { helpOf } from './help.ts';
 import type { LineContext } from './shell.ts';
 
@@ -8,8 +8,8 @@ export interface ControlSession extends LineContext {
   readonly language: Language<never, never>;
 }
 
-/** Returns the commands that concern the shell itself. Without an experiment, there is no `save`. */
-export function controlCommands(experiment: Experiment | undefined): Commands<unknown, ControlSession> {
+/** Returns the commands that concern the shell itself. Without a recording, there is no `save`. */
+export function controlCommands(recording: CommandRecording | undefined): Commands<unknown, ControlSession> {
   return {
     help: command<unknown, ControlSession, [string | undefined]>({
       arguments: [optional(word('COMMAND'), undefined)],
@@ -19,12 +19,12 @@ export function controlCommands(experiment: Experiment | undefined): Commands<un
       },
     }),
     exit: command<unknown, ControlSession, []>({ arguments: [], act: ({ exit }) => exit() }),
-    ...(experiment && {
+    ...(recording && {
       save: command<unknown, ControlSession, [string]>({
         arguments: [quotable('FILE.test')],
         example: 'experiment.test',
         details: 'It runs the scenario on a new cluster to write FILE.sol, and never overwrites a file.',
-        act: (context, file) => experiment.save(file, context),
+        act: (context, file) => recording.save(file, context),
       }),
     }),
   };

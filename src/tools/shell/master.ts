@@ -6,8 +6,8 @@ import { LineReader } from '../scenario/line-reader.ts';
 import type { Placement } from '../scenario/open-cluster.ts';
 import { ScriptReader } from '../scenario/parse.ts';
 import { type Dialect, dialectOf } from '../scenario/scenario.ts';
+import { CommandRecording } from './command-recording.ts';
 import { controlCommands } from './control-commands.ts';
-import { Experiment } from './experiment.ts';
 import { type Interpreter, type LineContext, type Suggestions, untilAborted } from './shell.ts';
 
 /** Relative paths in directives then start in the working directory. */
@@ -31,7 +31,7 @@ export interface MasterOptions extends Omit<Placement, 'dataDir'> {
 interface OpenScript {
   readonly dialect: Dialect;
   readonly reader: ScriptReader<unknown, ScenarioRun>;
-  readonly experiment: Experiment;
+  readonly recording: CommandRecording;
 }
 
 /** Runs the commands of a script as they are typed. Its first command that succeeds fixes the protocol. */
@@ -79,7 +79,7 @@ export class Master implements Interpreter, AsyncDisposable {
     const script = this.#scriptFor(source);
     const language = languageOf(script);
     const { action, command } = language.find(word);
-    const control = controlCommands(script.experiment)[action.name];
+    const control = controlCommands(script.recording)[action.name];
     if (control !== undefined)
       return bindCommand(word, control, line, undefined).act({ ...context, language });
     const { values, act } = withHint(
@@ -93,10 +93,10 @@ export class Master implements Interpreter, AsyncDisposable {
       if (this.#running === undefined) await this.#begin(script, act);
       else await untilAborted(act(this.#running.run), context.signal);
     } catch (error) {
-      script.experiment.record({ ...typed, omission: 'it has not succeeded' });
+      script.recording.record({ ...typed, omission: 'it has not succeeded' });
       throw error;
     }
-    script.experiment.record(typed);
+    script.recording.record(typed);
     if (!this.#hasAnswered) context.note('done');
   }
 
@@ -151,8 +151,8 @@ export class Master implements Interpreter, AsyncDisposable {
   #scriptFor(source: string): OpenScript {
     if (this.#running !== undefined) return this.#running.script;
     const dialect = this.#dialectOf([...this.#headings, source]);
-    const experiment = new Experiment({ protocol: dialect.grammar.protocol, module: dialect.protocol });
-    return { dialect, reader: new ScriptReader(dialect.grammar), experiment };
+    const recording = new CommandRecording({ protocol: dialect.grammar.protocol, module: dialect.protocol });
+    return { dialect, reader: new ScriptReader(dialect.grammar), recording };
   }
 
   #dialectOf(lines: readonly string[]): Dialect {
@@ -164,9 +164,9 @@ export class Master implements Interpreter, AsyncDisposable {
   }
 }
 
-function languageOf({ dialect: { grammar }, experiment }: OpenScript): Language<never, never> {
+function languageOf({ dialect: { grammar }, recording }: OpenScript): Language<never, never> {
   return new Language<never, never>(grammar.protocol, 'master', {
     ...grammar.commands,
-    ...controlCommands(experiment),
+    ...controlCommands(recording),
   });
 }

@@ -143,7 +143,7 @@ async function fromKeyboard(interpreter: Interpreter, options: ShellOptions): Pr
     entriesMax: ENTRIES_MAX,
     exit: () => exiting.abort(),
   };
-  // A Ctrl-C that was meant for a command can come a moment late, and must not discard an unsaved experiment.
+  // A Ctrl-C that was meant for a command can come a moment late, and must not discard an unsaved recording.
   let hasAskedToExit = false;
   lines.on('SIGINT', () => {
     if (running !== undefined)

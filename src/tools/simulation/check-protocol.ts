@@ -6,10 +6,10 @@ import { MODULE } from '../../cluster/programs/start-program.ts';
 import { showRecord } from '../../traces/show-record.ts';
 import { DRAWN_RULES, experiment } from './experiment.ts';
 import { loadProtocol } from './load-protocol.ts';
-import { isDefinedProtocol } from './own-protocol/define-protocol.ts';
-import { isMistake } from './own-protocol/mistakes.ts';
 import { inspectCommandFor } from './swarm/commands.ts';
 import { examine, failureOf } from './swarm/examine.ts';
+import { isDefinedProtocol } from './user-protocol/define-protocol.ts';
+import { isMistake } from './user-protocol/mistakes.ts';
 import { Violation } from './violation.ts';
 
 /** Options for {@link checkProtocol}. */

@@ -39,10 +39,10 @@ export function faultThatExcludes(name: FaultName, enabled: readonly FaultName[]
   return enabled.find((other) => EXCLUDES[other]?.includes(name));
 }
 
-/** Returns how long faults are injected: for `stormMs`, plus the time that the slowest of these faults takes. */
-export function stormMsWith(stormMs: number, strengths: Strengths): number {
+/** Returns how long faults are injected: for `faultPhaseMs`, plus the time that the slowest of these faults takes. */
+export function faultPhaseMsWith(faultPhaseMs: number, strengths: Strengths): number {
   const slow = FAULT_NAMES.filter((name) => (FAULTS[name] as Fault).takesTime);
-  return stormMs + Math.max(...slow.map((name) => strengths[name] ?? 0));
+  return faultPhaseMs + Math.max(...slow.map((name) => strengths[name] ?? 0));
 }
 
 /** Returns the host options that these faults require. */

@@ -16,7 +16,7 @@ import {
 } from '../../../actors/support/options.ts';
 import type { ExperimentRecord, RecordedFaults, ShortRun } from '../../traces/experiment-record.ts';
 import { checkBareMajority, checkEveryNodeCounts, type InTime } from './bare-majority.ts';
-import { drawFaults, drawWorld, stormMsWith } from './draw.ts';
+import { drawFaults, drawWorld, faultPhaseMsWith } from './draw.ts';
 import { downMaxOf, FaultInjector, injectionsAtStart } from './fault-injector.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from './faults/index.ts';
 import { listedTypes, observedTypes } from './message-types.ts';
@@ -42,7 +42,7 @@ export interface ExperimentOptions {
   /** The number of nodes. Drawn from the seed by default. */
   readonly nodes?: number;
   /** How long faults are injected, in ms of virtual time. Defaults to 1,000. `echo` and `long-pause` add their strength. */
-  readonly stormMs?: number;
+  readonly faultPhaseMs?: number;
   /** Protocol settings to use instead of randomly drawn values. */
   readonly settings?: Readonly<Record<string, unknown>>;
   readonly instruments?: readonly Instrument[];
@@ -61,7 +61,7 @@ export interface ExperimentOptions {
    * Called when the experiment finishes, whether it passed or failed, with the system and the injected
    * faults.
    */
-  readonly look?: (system: System, drawn: DrawnExperiment) => void;
+  readonly onFinish?: (system: System, drawn: DrawnExperiment) => void;
   /** Called after each turn of a node. */
   readonly onTurn?: (node: string, system: System) => void;
 }
@@ -81,12 +81,12 @@ const EXPERIMENT_OPTIONS = required(
     ...DRAWN_RULES,
     protocol: required({ expected: 'a protocol, such as SIMULATED_PROTOCOLS.raft,', accepts: isProtocol }),
     seed: required(whole(Number.MIN_SAFE_INTEGER)),
-    stormMs: milliseconds(0),
+    faultPhaseMs: milliseconds(0),
     instruments: INSTRUMENTS,
     trace: callback,
     recorded: object,
     rounds: whole(0),
-    look: callback,
+    onFinish: callback,
     onTurn: callback,
   }),
 );
@@ -94,6 +94,7 @@ const EXPERIMENT_OPTIONS = required(
 /** The faults of an experiment, recorded so that another experiment can repeat them. */
 export interface RecordedExperiment {
   readonly faults: Strengths;
+  /** The injections of the fault phase. Kept runs store this name. */
   readonly storm: RecordedFaults;
   /** The seed of the network, the disks and the nodes, if it differs from the seed of the clients. */
   readonly worldSeed?: number;
@@ -116,7 +117,7 @@ export interface ExperimentResult {
   /** The enabled faults and their strengths. */
   readonly faults: Strengths;
   /** The number of fault injections. */
-  readonly struck: number;
+  readonly injected: number;
   /** How long all calls took to complete after fault injection stopped, in ms of virtual time. */
   readonly recoveryMs: number;
   /** The virtual time at which the experiment finished, in ms. */
@@ -126,7 +127,7 @@ export interface ExperimentResult {
   readonly notes?: readonly string[];
 }
 
-export const STORM_MS = 1000;
+export const FAULT_PHASE_MS = 1000;
 const RESTARTING_FAULTS: readonly FaultName[] = [
   'crash',
   'bomb',
@@ -254,14 +255,14 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     const phases = { options, system, runner, injector, faults, calmMsMax };
     await start(phases);
     const recoveryMs = short === undefined ? await runPhases(phases) : await runShort(phases, short, rounds);
-    const { struck } = injector;
+    const { injected } = injector;
     const endMs = system.host.clock.now();
     const { counts, notes = [] } = system;
     return {
       seed,
       nodes: nodes.length,
       faults,
-      struck,
+      injected,
       recoveryMs,
       endMs,
       counts,
@@ -274,7 +275,7 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     throw error;
   } finally {
     const ended = short && { short: { ...short, endMs: system.host.clock.now() } };
-    options.look?.(system, {
+    options.onFinish?.(system, {
       nodes: nodes.length,
       recorded: { faults, storm: injector.record, ...world, ...ended },
     });
@@ -352,11 +353,11 @@ async function runShort(
 
 /** Runs the phases of a started experiment. Returns how long the system took to recover, in ms. */
 async function runPhases({ options, system, runner, injector, faults, calmMsMax }: Phases): Promise<number> {
-  const { protocol, stormMs = STORM_MS } = options;
+  const { protocol, faultPhaseMs = FAULT_PHASE_MS } = options;
   const { clock } = system.host;
   const { majorities } = system;
   const inTime: InTime = (promise, goal) => within(runner, promise, protocol.recoveryMsMax, goal);
-  await injector.run(stormMsWith(stormMs, faults), calmMsMax);
+  await injector.run(faultPhaseMsWith(faultPhaseMs, faults), calmMsMax);
   await injector.stop();
   // A change of members that begins meanwhile may need other nodes.
   if (majorities !== undefined && faults.members === undefined)

@@ -4,10 +4,10 @@ import type { Pace, SimulatedHost } from '../../../actors/hosts/simulated/index.
 import {
   type FaultEvent,
   type RecordedFaults,
-  type RecordedStrike,
+  type RecordedInjection,
   recordedFaultsIn,
 } from '../../traces/experiment-record.ts';
-import type { Fault, Injector, MoveName, Strike } from './faults/fault.ts';
+import type { Fault, Injection, Injector, MoveName } from './faults/fault.ts';
 import { FAULT_NAMES, FAULTS, type Strengths } from './faults/index.ts';
 import { type TargetedTypes, typeOfRank } from './message-types.ts';
 import { pick, pickWeighted, takeRandom } from './pick.ts';
@@ -31,9 +31,9 @@ export interface FaultInjectorOptions extends Pick<SimulatedProtocol, 'crashStop
   readonly onEvent: (event: FaultEvent) => void;
 }
 
-interface PossibleInjection extends Pick<RecordedStrike, 'fault' | 'kind'> {
+interface PossibleInjection extends Pick<RecordedInjection, 'fault' | 'kind'> {
   readonly weight: number;
-  readonly strike: Strike;
+  readonly inject: Injection;
   readonly move?: MoveName;
 }
 
@@ -58,7 +58,7 @@ const FLUSH_STEPS_MAX = 100;
 const RECOVERY_TYPES_MAX = 3;
 const RECOVERY_MS = 50;
 const RECOVERY_CRASHES_MAX = 5;
-const NOTHING: PossibleInjection = { fault: 'nothing', kind: 0, weight: 0, strike: async () => {} };
+const NOTHING: PossibleInjection = { fault: 'nothing', kind: 0, weight: 0, inject: async () => {} };
 const CALM_PACE: Pace = { turnMsMax: 0, flushMsMax: 1 };
 const CALM: Parameters<SimulatedHost['changeNetwork']>[0] = {
   lossProbability: 0,
@@ -93,17 +93,17 @@ export class FaultInjector implements Injector {
       const fault: Fault = FAULTS[name];
       const strength = faults[name];
       if (strength === undefined) return [];
-      const strikes = [...(fault.strikes?.(strength) ?? []), ...(system.strikes?.[name] ?? [])];
-      const moves = Object.entries(fault.moves?.(strength) ?? {}) as [MoveName, Strike][];
+      const weighted = [...(fault.injections?.(strength) ?? []), ...(system.injections?.[name] ?? [])];
+      const moves = Object.entries(fault.moves?.(strength) ?? {}) as [MoveName, Injection][];
       return [
-        ...strikes.map(([weight, strike]) => ({ weight, strike })),
-        ...moves.map(([move, strike]) => ({ weight: 0, strike, move })),
+        ...weighted.map(([weight, inject]) => ({ weight, inject })),
+        ...moves.map(([move, inject]) => ({ weight: 0, inject, move })),
       ].map((injection, kind) => ({ fault: name, kind, ...injection }));
     });
   }
 
   /** The number of fault injections so far. */
-  get struck(): number {
+  get injected(): number {
     return this.#injected;
   }
 
@@ -117,13 +117,13 @@ export class FaultInjector implements Injector {
     const { recorded } = this.#options;
     if (recorded !== undefined) {
       for (const injection of injectionsAtStart(recorded))
-        await this.#inject(injection, this.#strikeOf(injection));
+        await this.#inject(injection, this.#implementationOf(injection));
       return;
     }
     const possible = this.#possible.filter(({ fault }) => faults.includes(fault));
     for (let count = this.#schedule.integer(1, AT_START_MAX); count > 0; count--) {
-      const { fault, kind, strike } = drawAmong(possible, this.#schedule);
-      await this.#inject({ fault, kind, waitMs: 0, steps: 0, isAtStart: true, draws: [] }, strike);
+      const { fault, kind, inject } = drawAmong(possible, this.#schedule);
+      await this.#inject({ fault, kind, waitMs: 0, steps: 0, isAtStart: true, draws: [] }, inject);
     }
   }
 
@@ -135,9 +135,9 @@ export class FaultInjector implements Injector {
   /** Makes a move now, and records it with the time that has passed since the previous injection. */
   async move({ name, node }: Move, waitMs: number, random: Random): Promise<void> {
     const providers = this.#possible.flatMap((each) => (each.move === name ? { ...each, weight: 1 } : []));
-    const { fault, kind, strike } = drawAmong(name === 'other' ? this.#possible : providers, random);
+    const { fault, kind, inject } = drawAmong(name === 'other' ? this.#possible : providers, random);
     const draws = node === undefined ? [] : [node];
-    await this.#inject({ fault, kind, waitMs, steps: 0, draws }, strike, random);
+    await this.#inject({ fault, kind, waitMs, steps: 0, draws }, inject, random);
   }
 
   /** Injects faults for `ms`, with up to `calmMsMax` between two injections. */
@@ -155,8 +155,8 @@ export class FaultInjector implements Injector {
       // A fault can be injected between any two events, even if they have the same virtual time.
       const steps = this.#schedule.integer(0, 12);
       await this.#step(steps);
-      const { fault, kind, strike } = drawAmong(this.#possible, this.#schedule);
-      await this.#inject({ fault, kind, waitMs, steps, draws: [] }, strike);
+      const { fault, kind, inject } = drawAmong(this.#possible, this.#schedule);
+      await this.#inject({ fault, kind, waitMs, steps, draws: [] }, inject);
     }
   }
 
@@ -167,7 +167,7 @@ export class FaultInjector implements Injector {
     for (const { isAtStart: _, ...injection } of recorded.strikes.slice(injectionsAtStart(recorded).length)) {
       await runner.run(injection.waitMs);
       await this.#step(injection.steps);
-      await this.#inject(injection, this.#strikeOf(injection));
+      await this.#inject(injection, this.#implementationOf(injection));
     }
   }
 
@@ -175,10 +175,10 @@ export class FaultInjector implements Injector {
    * Runs a step of the experiment and records it as a fault injection. A replay reuses the recorded random
    * numbers.
    */
-  async perform(step: string, strike: Strike): Promise<void> {
+  async perform(step: string, inject: Injection): Promise<void> {
     const { draws = [] } = this.#options.recorded?.afterwards[this.#performed] ?? {};
     this.#performed += 1;
-    await this.#inject({ fault: step, kind: 0, waitMs: 0, steps: 0, draws }, strike);
+    await this.#inject({ fault: step, kind: 0, waitMs: 0, steps: 0, draws }, inject);
   }
 
   /**
@@ -398,8 +398,8 @@ export class FaultInjector implements Injector {
     return this.#options.faults.volatile !== undefined;
   }
 
-  #strikeOf({ fault, kind }: RecordedStrike): Strike {
-    return (this.#possible.find((known) => known.fault === fault && known.kind === kind) ?? NOTHING).strike;
+  #implementationOf({ fault, kind }: RecordedInjection): Injection {
+    return (this.#possible.find((known) => known.fault === fault && known.kind === kind) ?? NOTHING).inject;
   }
 
   async #step(steps: number): Promise<void> {
@@ -407,18 +407,18 @@ export class FaultInjector implements Injector {
   }
 
   async #inject(
-    { draws, ...injection }: RecordedStrike,
-    strike: Strike,
+    { draws, ...injection }: RecordedInjection,
+    inject: Injection,
     fresh = this.#schedule,
   ): Promise<void> {
     this.#emit({ event: 'strike', ...injection });
     this.random.begin(draws, fresh);
     try {
-      await strike(this);
+      await inject(this);
     } finally {
       this.#emit({ event: 'struck', draws: this.random.draws });
     }
-    if (strike !== NOTHING.strike) this.#injected += 1;
+    if (inject !== NOTHING.inject) this.#injected += 1;
     this.#options.runner.violations.throwFirst();
   }
 
@@ -429,7 +429,7 @@ export class FaultInjector implements Injector {
 }
 
 /** Returns the leading injections of a recording that precede the start. A mutation may have moved others further back. */
-export function injectionsAtStart({ strikes }: RecordedFaults): readonly RecordedStrike[] {
+export function injectionsAtStart({ strikes }: RecordedFaults): readonly RecordedInjection[] {
   const later = strikes.findIndex(({ isAtStart }) => !isAtStart);
   return later < 0 ? strikes : strikes.slice(0, later);
 }

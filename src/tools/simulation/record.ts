@@ -15,13 +15,15 @@ import { type RunOutcome, type SimulatedRun, TRACE_VERSION, type Trace } from '.
 import { TraceFile } from '../../traces/trace-file.ts';
 import { DRAWN_RULES, experiment, INSTRUMENTS, type RecordedExperiment } from './experiment.ts';
 import { loadProtocol } from './load-protocol.ts';
-import { isMistake } from './own-protocol/mistakes.ts';
 import { failureOf } from './swarm/examine.ts';
 import type { SimulatedProtocol } from './system.ts';
+import { isMistake } from './user-protocol/mistakes.ts';
 import type { Instrument } from './watch/instrumented-program.ts';
 
 /** Options for {@link recordExperiment}. */
-export interface RecordOptions extends Omit<SimulatedRun, 'world'> {
+export interface RecordOptions extends Omit<SimulatedRun, 'world' | 'stormMs'> {
+  /** How long faults are injected, in ms of virtual time. Defaults to 1,000. */
+  readonly faultPhaseMs?: number;
   /**
    * Functions that modify the programs of the nodes. They are not stored in the trace, so pass them to
    * `replay` as well.
@@ -38,7 +40,7 @@ const RECORD_OPTIONS = required(
     ...DRAWN_RULES,
     protocol: required(text),
     seed: required(whole(Number.MIN_SAFE_INTEGER)),
-    stormMs: milliseconds(0),
+    faultPhaseMs: milliseconds(0),
     instruments: INSTRUMENTS,
     recorded: object,
     signal: abortSignal,
@@ -61,9 +63,9 @@ const RECORD_OPTIONS = required(
 export async function recordExperiment(file: string, options: RecordOptions): Promise<RunOutcome> {
   checkOption(required(text), file, 'file');
   checkOptions(RECORD_OPTIONS, options);
-  const { instruments: _, recorded: __, signal: ___, ...run } = options;
+  const run = storedRunOf(options);
   const protocol = await loadProtocol(run.protocol);
-  using trace = new TraceFile(file, { world: 'simulated', ...run });
+  using trace = new TraceFile(file, run);
   const outcome = await runTraced(protocol, options, (record) => trace.write(record));
   trace.close(outcome);
   return outcome;
@@ -76,12 +78,18 @@ export async function recordExperiment(file: string, options: RecordOptions): Pr
  */
 export async function traceExperiment(name: string, options: RecordOptions): Promise<Trace> {
   checkOptions(RECORD_OPTIONS, options);
-  const { instruments: _, recorded: __, signal: ___, ...run } = options;
+  const run = storedRunOf(options);
   const protocol = await loadProtocol(run.protocol);
   const records: ExperimentRecord[] = [];
   const outcome = await runTraced(protocol, options, (record) => void records.push(record));
   const header = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage() } as const;
-  return { file: name, header: { ...header, run: { world: 'simulated', ...run } }, records, outcome };
+  return { file: name, header: { ...header, run }, records, outcome };
+}
+
+/** Returns the options that the header of a trace stores, under their stored names. */
+function storedRunOf(options: RecordOptions): SimulatedRun {
+  const { instruments: _, recorded: __, signal: ___, faultPhaseMs, ...run } = options;
+  return { world: 'simulated', ...run, ...(faultPhaseMs !== undefined && { stormMs: faultPhaseMs }) };
 }
 
 /**

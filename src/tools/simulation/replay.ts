@@ -15,9 +15,9 @@ import { TRACE } from '../../traces/read-trace.ts';
 import { type RunOutcome, type SimulatedRun, TRACE_VERSION, type Trace } from '../../traces/trace.ts';
 import { experiment, INSTRUMENTS, type RecordedExperiment } from './experiment.ts';
 import { loadProtocol } from './load-protocol.ts';
-import { unseededCallIn } from './own-protocol/unseeded.ts';
 import { outcomeOf } from './record.ts';
 import type { System } from './system.ts';
+import { unseededCallIn } from './user-protocol/unseeded.ts';
 import type { Instrument } from './watch/instrumented-program.ts';
 
 /** Options for {@link replay}. */
@@ -94,11 +94,11 @@ export async function replay(trace: Trace, options: ReplayOptions = {}): Promise
   return unseeded === undefined ? replayed : { ...replayed, unseeded };
 }
 
-/** Replays a trace once. @param look Called with the world when the replay has stopped. */
+/** Replays a trace once. @param onFinish Called with the world when the replay has stopped. */
 export async function rerun(
   trace: Trace,
   options: ReplayOptions,
-  look?: (host: System['host']) => void,
+  onFinish?: (host: System['host']) => void,
 ): Promise<Replayed> {
   const { until = Number.POSITIVE_INFINITY, instruments = [], selection, signal } = options;
   const { run, recorded, records, workloads } = simulatedIn(trace);
@@ -132,8 +132,8 @@ export async function rerun(
       instruments,
       recorded,
       trace: compare,
-      look: ({ host }: System) => {
-        look?.(host);
+      onFinish: ({ host }: System) => {
+        onFinish?.(host);
         endMs = host.clock.now();
         actors = new Map(host.nodes.map((node) => [node, host.actorsOf(node, selection)]));
       },
@@ -164,7 +164,10 @@ export function checkModuleOf({ file, header: { run } }: Trace): void {
 }
 
 interface SimulatedTrace {
-  readonly run: Omit<SimulatedRun, 'world'> & { readonly nodes: number };
+  readonly run: Omit<SimulatedRun, 'world' | 'stormMs'> & {
+    readonly nodes: number;
+    readonly faultPhaseMs?: number;
+  };
   readonly recorded: RecordedExperiment;
   readonly records: readonly ExperimentRecord[];
   readonly workloads: readonly string[];
@@ -172,14 +175,14 @@ interface SimulatedTrace {
 
 function simulatedIn({ file, header: { run }, records }: Trace): SimulatedTrace {
   if (run.world !== 'simulated') throw new NotReplayableError(file, run.world);
-  const { world: _, ...drawn } = run;
+  const { world: _, stormMs: faultPhaseMs, ...drawn } = run;
   const [begin] = records;
   if (begin?.event !== 'begin')
     throw new BadTraceError(file, 2, 'the first record of an experiment must be a "begin" event');
   const { nodes, faults, worldSeed, workloads = [], short } = begin;
   const world = worldSeed === undefined ? {} : { worldSeed };
   return {
-    run: { ...drawn, nodes },
+    run: { ...drawn, nodes, ...(faultPhaseMs !== undefined && { faultPhaseMs }) },
     recorded: { faults, storm: recordedFaultsIn(records), ...world, ...(short && { short }) },
     records,
     workloads,

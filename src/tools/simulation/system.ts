@@ -1,7 +1,7 @@
 import type { Random } from '../../../actors/core/world.ts';
 import type { SimulatedHost, SimulatedHostOptions } from '../../../actors/hosts/simulated/index.ts';
 import type { Rule } from '../../../actors/support/options.ts';
-import type { WeightedStrikes } from './faults/fault.ts';
+import type { WeightedInjections } from './faults/fault.ts';
 import type { FaultName, Strengths } from './faults/index.ts';
 import type { Abstraction } from './search/abstraction.ts';
 import type { Violation } from './violation.ts';
@@ -135,7 +135,7 @@ export interface System extends AsyncDisposable {
   /** Undefined if the system needs all its nodes. */
   readonly majorities?: Majorities | undefined;
   /** Additional, protocol-specific injections for each fault. */
-  readonly strikes?: Readonly<Partial<Record<FaultName, WeightedStrikes>>>;
+  readonly injections?: Readonly<Partial<Record<FaultName, WeightedInjections>>>;
   /** Called after all nodes have been restarted, to heal anything else that the faults affected. */
   heal?(): Promise<void>;
   /** Starts the clients, which make calls until {@link finish} is called. Resolves once they have started. */

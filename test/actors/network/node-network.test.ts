@@ -205,18 +205,18 @@ describe('NodeNetwork', () => {
     const one = await station('0');
     const hello = pack({
       synod: 'hello',
-      versions: { min: 4, max: 4 },
+      versions: { min: 5, max: 5 },
       from: '1',
       standing: 'of a new kind',
     });
     const remedy =
-      'runs a release of Synod with wire version 4, which cannot run beside a release with wire version 3';
+      'runs a release of Synod with wire version 5, which cannot run beside a release with wire version 4';
     for (const _ of ['first attempt', 'second attempt']) {
       const socket = connect(Number(addresses['0']!.split(':')[1]), '127.0.0.1');
       socket.write(Buffer.concat([Buffer.of(0, 0, 0, hello.length), hello]));
       const answer = unpack(Buffer.concat(await socket.toArray()).subarray(4));
       expect(answer)
-        .to.include({ synod: 'refusal', version: 3 })
+        .to.include({ synod: 'refusal', version: 4 })
         .and.property('reason')
         .to.include(`node 1 ${remedy}`);
     }

@@ -51,8 +51,8 @@ class Scenario extends Stage {
   }
 
   beginIncarnation(node: string, others: Nodes, { copies = false } = {}): void {
-    this.deliver('askLife', node, others);
-    this.deliver('knownLife', others, node, { copies });
+    this.deliver('askIncarnation', node, others);
+    this.deliver('knownIncarnation', others, node, { copies });
   }
 
   transferState(node: string, others: Nodes): void {
@@ -147,7 +147,7 @@ function reusesIncarnation(scenario: Scenario): void {
   scenario.adopt('b', 'ac');
   scenario.accept('b', 'a');
   scenario.forget('a');
-  scenario.deliver('knownLife', 'cde', 'a');
+  scenario.deliver('knownIncarnation', 'cde', 'a');
   if (scenario.sentFrom('a', 'readmit', 'cde').length === 0) scenario.beginIncarnation('a', 'cde');
   scenario.transferState('a', 'cde');
   scenario.recover('a');
@@ -161,7 +161,7 @@ const FORGETS_INCARNATIONS: StageBug = {
     actions: {
       readmit: (args: Arguments): Effect[] => {
         const effects = actions.readmit(args);
-        args.context.lives = new Map();
+        args.context.incarnations = new Map();
         return effects;
       },
     },

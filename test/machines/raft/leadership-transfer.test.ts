@@ -102,18 +102,18 @@ describe('leadership transfer on the leader (thesis, section 3.10)', () => {
     }
   });
 
-  it('attempts each transfer order only once, however often it is repeated', () => {
+  it('attempts each transfer request only once, however often it is repeated', () => {
     const driver = leading();
-    driver.orderTransfer({ term: 1, number: 5 }, '2');
-    expect(driver.status()).to.include({ order: 5, transfer: 'underWay' });
+    driver.requestTransfer({ term: 1, number: 5 }, '2');
+    expect(driver.status()).to.include({ request: 5, transfer: 'underWay' });
     driver.pass(electionTimeoutMs);
     driver.beatReply('2', 1, 1);
-    expect(driver.status()).to.include({ order: 5, transfer: 'failed' });
-    for (const number of [5, 4]) driver.orderTransfer({ term: 1, number }, '2');
-    driver.orderTransfer({ term: 2, number: 9 }, '2');
+    expect(driver.status()).to.include({ request: 5, transfer: 'failed' });
+    for (const number of [5, 4]) driver.requestTransfer({ term: 1, number }, '2');
+    driver.requestTransfer({ term: 2, number: 9 }, '2');
     expect(persisted(driver.propose(7)), 'commands are not held').to.have.length(1);
-    driver.orderTransfer({ term: 1, number: 6 }, '2');
-    expect(driver.status()).to.include({ order: 6, transfer: 'underWay' });
+    driver.requestTransfer({ term: 1, number: 6 }, '2');
+    expect(driver.status()).to.include({ request: 6, transfer: 'underWay' });
   });
 
   it('rejects a transfer to a server that has not replied within an election timeout', () => {

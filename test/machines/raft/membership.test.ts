@@ -296,7 +296,7 @@ describe('joint consensus (section 4.3)', () => {
     expect(early(driver.propose(2))).to.include('appendEntries');
   });
 
-  it('is completed by a new leader without a new order', () => {
+  it('is completed by a new leader without a new request', () => {
     const driver = withLog(changeTo(1, ['0', '1', '2'], { next: ['0', '1', '2', '3'] }));
     driver.lead('1', '3');
     expect(changesOf(driver)).to.have.length(1);
@@ -325,7 +325,7 @@ describe('a membership change', () => {
     expect(persisted(driver.pass(retryMs * 3))).to.deep.equal([]);
   });
 
-  it('is idempotent when the order is repeated', () => {
+  it('is idempotent when the request is repeated', () => {
     const driver = leading();
     driver.setMembers('0', '1', '2', '3');
     driver.appended('1', 1, 2);
@@ -344,7 +344,7 @@ describe('a membership change', () => {
     expect(changesOf(driver)).to.deep.equal([LEARNING]);
   });
 
-  it('loses its target when the leader steps down, until the order is repeated', () => {
+  it('loses its target when the leader steps down, until the request is repeated', () => {
     const driver = leading();
     driver.setMembers('0', '1', '2', '3');
     driver.heartbeat(2);
@@ -374,27 +374,27 @@ describe('a membership change', () => {
   });
 });
 
-describe('a membership order', () => {
+describe('a membership request', () => {
   const GROW = ['0', '1', '2', '3'];
 
-  it('is ignored if a duplicate arrives after a later order', () => {
+  it('is ignored if a duplicate arrives after a later request', () => {
     const driver = leading();
-    driver.orderMembers({ term: 1, number: 1 }, '0', '1', '2');
-    driver.orderMembers({ term: 1, number: 2 }, ...GROW);
+    driver.requestMembers({ term: 1, number: 1 }, '0', '1', '2');
+    driver.requestMembers({ term: 1, number: 2 }, ...GROW);
     driver.appended('1', 1, 2);
-    expect(driver.orderMembers({ term: 1, number: 1 }, '0', '1', '2')).to.deep.equal([]);
+    expect(driver.requestMembers({ term: 1, number: 1 }, '0', '1', '2')).to.deep.equal([]);
     driver.appended('3', 1, 2);
     expect(changesOf(driver)).to.deep.equal([LEARNING, JOINT]);
   });
 
-  it('is ignored if another order was accepted since the administrator read the status', () => {
+  it('is ignored if another request was accepted since the administrator read the status', () => {
     const driver = leading();
-    const basis = { order: 0, voters: ['0', '1', '2'] };
-    driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 1 }, basis }, 'clients/a');
+    const basis = { request: 0, voters: ['0', '1', '2'] };
+    driver.receive({ type: 'setMembers', voters: GROW, request: { term: 1, number: 1 }, basis }, 'clients/a');
     driver.appended('1', 1, 2);
     for (const number of [1, 2])
       driver.receive(
-        { type: 'setMembers', voters: ['0', '1'], order: { term: 1, number }, basis },
+        { type: 'setMembers', voters: ['0', '1'], request: { term: 1, number }, basis },
         'clients/b',
       );
     expect(changesOf(driver)).to.deep.equal([LEARNING]);
@@ -403,12 +403,15 @@ describe('a membership order', () => {
   it('is ignored if the voters have changed since the administrator read the status', () => {
     const driver = leading();
     driver.setMembers('0', '1');
-    const basis = { order: 1, voters: ['0', '1', '2'] };
+    const basis = { request: 1, voters: ['0', '1', '2'] };
     for (const index of [2, 3]) {
-      driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 2 }, basis }, 'clients/b');
+      driver.receive(
+        { type: 'setMembers', voters: GROW, request: { term: 1, number: 2 }, basis },
+        'clients/b',
+      );
       driver.appended('1', 1, index);
     }
-    driver.receive({ type: 'setMembers', voters: GROW, order: { term: 1, number: 2 }, basis }, 'clients/b');
+    driver.receive({ type: 'setMembers', voters: GROW, request: { term: 1, number: 2 }, basis }, 'clients/b');
     expect(driver.status().members).to.deep.equal({
       voters: ['0', '1'],
       learners: [],
@@ -426,8 +429,8 @@ describe('a membership order', () => {
     });
     driver.lead();
     driver.appended('1', 2, 2);
-    const order = { term: 2, number: 1 };
-    driver.receive({ type: 'setMembers', voters: ['0', '1'], learners: ['3', '5'], order }, 'clients/a');
+    const request = { term: 2, number: 1 };
+    driver.receive({ type: 'setMembers', voters: ['0', '1'], learners: ['3', '5'], request }, 'clients/a');
     for (const index of [3, 4, 5]) driver.appended('1', 2, index);
     expect(changesOf(driver).slice(1)).to.deep.equal([
       LEARNING,
@@ -438,30 +441,30 @@ describe('a membership order', () => {
 
   it('is ignored by the leader of a different term', () => {
     const driver = leading();
-    for (const term of [0, 2]) expect(driver.orderMembers({ term, number: 9 }, ...GROW)).to.deep.equal([]);
+    for (const term of [0, 2]) expect(driver.requestMembers({ term, number: 9 }, ...GROW)).to.deep.equal([]);
     driver.heartbeat(2);
     driver.lead();
     driver.appended('1', 3, 2);
-    expect(driver.orderMembers({ term: 1, number: 9 }, ...GROW)).to.deep.equal([]);
-    driver.orderMembers({ term: 3, number: 9 }, ...GROW);
+    expect(driver.requestMembers({ term: 1, number: 9 }, ...GROW)).to.deep.equal([]);
+    driver.requestMembers({ term: 3, number: 9 }, ...GROW);
     expect(changesOf(driver)).to.deep.equal([LEARNING]);
   });
 
   it('appears in the status once the leader has committed an entry of its own term', () => {
     const driver = new ServerDriver();
     driver.lead();
-    driver.orderMembers({ term: 1, number: 7 }, '0', '1', '2');
-    expect(driver.status().order).to.equal(0);
+    driver.requestMembers({ term: 1, number: 7 }, '0', '1', '2');
+    expect(driver.status().request).to.equal(0);
     driver.appended('1', 1, 1);
-    expect(driver.status().order).to.equal(7);
+    expect(driver.status().request).to.equal(7);
   });
 
   it('is accepted without a number only if the configuration has never changed', () => {
     const driver = leading();
-    driver.orderMembers(undefined, ...GROW);
+    driver.requestMembers(undefined, ...GROW);
     expect(changesOf(driver)).to.deep.equal([LEARNING]);
     driver.appended('1', 1, 2);
-    expect(driver.orderMembers(undefined, '0', '1', '2')).to.deep.equal([]);
+    expect(driver.requestMembers(undefined, '0', '1', '2')).to.deep.equal([]);
   });
 });
 

@@ -15,7 +15,7 @@ import {
   type Position,
   termAt,
 } from '../../../machines/raft/log.ts';
-import type { Order, ServerMessage } from '../../../machines/raft/messages.ts';
+import type { RequestId, ServerMessage } from '../../../machines/raft/messages.ts';
 import {
   type Anchor,
   baseRecords,
@@ -65,7 +65,7 @@ export class ServerDriver {
   readonly #options: DrivenServer;
   readonly #driver: RoleDriver;
   #nowMs = 0;
-  #orders = 0;
+  #requests = 0;
 
   constructor(options: DrivenServer = {}) {
     const { applied = 0, settings, chance = 0.5 } = options;
@@ -210,24 +210,24 @@ export class ServerDriver {
     return this.receive({ type: 'confirmRead', ticket }, from);
   }
 
-  /** Sends a new membership order for the current term. Use `orderMembers` to choose the term and number. */
+  /** Sends a new membership request for the current term. Use `requestMembers` to choose the term and number. */
   setMembers(...voters: string[]): readonly Effect[] {
-    this.#orders += 1;
-    return this.orderMembers({ term: this.status().term, number: this.#orders }, ...voters);
+    this.#requests += 1;
+    return this.requestMembers({ term: this.status().term, number: this.#requests }, ...voters);
   }
 
-  orderMembers(order: Order | undefined, ...voters: string[]): readonly Effect[] {
-    const message = { type: 'setMembers', voters, ...(order && { order }) } as const;
+  requestMembers(request: RequestId | undefined, ...voters: string[]): readonly Effect[] {
+    const message = { type: 'setMembers', voters, ...(request && { request }) } as const;
     return this.receive(message, 'clients/observer');
   }
 
   transfer(to?: string): readonly Effect[] {
-    this.#orders += 1;
-    return this.orderTransfer({ term: this.status().term, number: this.#orders }, to);
+    this.#requests += 1;
+    return this.requestTransfer({ term: this.status().term, number: this.#requests }, to);
   }
 
-  orderTransfer(order: Order, to?: string): readonly Effect[] {
-    const message = { type: 'transferLeadership', to, order } as const;
+  requestTransfer(request: RequestId, to?: string): readonly Effect[] {
+    const message = { type: 'transferLeadership', to, request } as const;
     return this.receive(message, 'clients/observer');
   }
 

@@ -4,7 +4,7 @@ import type { Members } from '../../../machines/replication/sessions/client-mess
 import { type Leadership, Membership } from '../../../src/cluster/membership/membership.ts';
 import { TimeoutError } from '../../../src/errors.ts';
 
-type Report = Partial<Members> & Partial<Pick<Leadership, 'term' | 'order'>>;
+type Report = Partial<Members> & Partial<Pick<Leadership, 'term' | 'request'>>;
 type GoalOf = (voters: readonly string[]) => readonly string[];
 
 /**
@@ -46,7 +46,7 @@ function adding(node: string): GoalOf {
 }
 
 const votersIn = (sent: SetMembers[]): string[] => sent.map(({ voters }) => voters.join(' '));
-const numbersIn = (sent: SetMembers[]): number[] => sent.map(({ order }) => order!.number);
+const numbersIn = (sent: SetMembers[]): number[] => sent.map(({ request }) => request!.number);
 
 describe('Membership.set', () => {
   it('waits for a change in progress and builds on its result', async () => {
@@ -63,7 +63,7 @@ describe('Membership.set', () => {
     expect(votersIn(sent)).to.deep.equal(['1 2 3']);
   });
 
-  it('resends its order until the leader reports it as its target', async () => {
+  it('resends its request until the leader reports it as its target', async () => {
     const sent = await runChanges(
       [
         { voters: ['0', '1'] },
@@ -81,19 +81,19 @@ describe('Membership.set', () => {
 
   it('uses a new number only once the leader has accepted the last one, from any connection', async () => {
     const reports = [
-      { voters: ['0'], order: 4 },
-      { voters: ['0'], order: 4 },
-      { voters: ['0'], order: 5 },
-      { voters: ['0', '1'], order: 6 },
+      { voters: ['0'], request: 4 },
+      { voters: ['0'], request: 4 },
+      { voters: ['0'], request: 5 },
+      { voters: ['0', '1'], request: 6 },
     ];
     expect(numbersIn(await runChanges(reports, adding('1')))).to.deep.equal([5, 5, 6]);
   });
 
   it('does not carry the numbers of an earlier leader over', async () => {
     const reports = [
-      { voters: ['0'], order: 7 },
-      { voters: ['0'], order: 0, term: 2 },
-      { voters: ['0', '1'], order: 1, term: 2 },
+      { voters: ['0'], request: 7 },
+      { voters: ['0'], request: 0, term: 2 },
+      { voters: ['0', '1'], request: 1, term: 2 },
     ];
     expect(numbersIn(await runChanges(reports, adding('1')))).to.deep.equal([8, 1]);
   });

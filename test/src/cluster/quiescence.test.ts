@@ -47,7 +47,7 @@ function reportsOf({
   const leader: CoordinatorStatus = {
     type: 'coordinatorStatus',
     id: 1,
-    life: 1,
+    incarnation: 1,
     followers: FOLLOWERS,
     learner: undefined,
     open: [],

@@ -14,7 +14,7 @@ describe('trace exports', () => {
   let trace: Trace;
   before(async () => {
     const path = workplace.file('run.jsonl', '');
-    await recordExperiment(path, { protocol: 'paxos', seed: 3, stormMs: 300 });
+    await recordExperiment(path, { protocol: 'paxos', seed: 3, faultPhaseMs: 300 });
     trace = readTrace(path, readFileSync(path, 'utf8'));
   });
   after(() => workplace[Symbol.dispose]());

@@ -4,7 +4,7 @@ import { replay } from '../../../src/tools/simulation/replay.ts';
 
 describe('the trace of a protocol with optional workloads', () => {
   it('replays without the workloads that it does not list', async () => {
-    const run = { protocol: 'actors', seed: 6, stormMs: 0 };
+    const run = { protocol: 'actors', seed: 6, faultPhaseMs: 0 };
     const current = await traceExperiment('current', run);
     const disabled = await traceExperiment('earlier', { ...run, settings: { addressing: false } });
     // An earlier release recorded neither the workload nor its setting.

@@ -1,5 +1,5 @@
 import type { Random } from '../../../../actors/core/world.ts';
-import type { Injector, WeightedStrikes } from '../../../tools/simulation/faults/fault.ts';
+import type { Injector, WeightedInjections } from '../../../tools/simulation/faults/fault.ts';
 import type { Strengths } from '../../../tools/simulation/faults/index.ts';
 import type { System } from '../../../tools/simulation/system.ts';
 import type { PostgresWorld } from '../worlds/postgres-world.ts';
@@ -10,11 +10,14 @@ const LAG_MS_MAX = 200;
 const LAG_LOSS_PROBABILITY = 0.5;
 
 /** Returns what the faults do to a system on PostgreSQL, in addition to their usual effects. */
-export function postgresStrikes(world: PostgresWorld, faults: Strengths): NonNullable<System['strikes']> {
+export function postgresInjections(
+  world: PostgresWorld,
+  faults: Strengths,
+): NonNullable<System['injections']> {
   const { server, network, host } = world;
   const { clock } = host;
   const { loss = 0, delay = 0, late = 0, 'slow-disk': slowDisk = 0 } = faults;
-  const weighted = (weight: number, inject: (injector: Injector) => void): WeightedStrikes => [
+  const weighted = (weight: number, inject: (injector: Injector) => void): WeightedInjections => [
     [weight, async (injector) => inject(injector)],
   ];
   const upTo = (max: number, random: Random): number => (random.next() < 0.3 ? 0 : random.next() * max);

@@ -1,7 +1,7 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Envelope } from '../../../../actors/core/address.ts';
 import { pause } from '../../../../actors/core/world.ts';
-import { type LifeEvent, SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
+import { type IncarnationEvent, SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import type { NodeGroup, NodeGroupOptions } from '../../../cluster/node-group.ts';
 import type { Codecs } from '../../../durable/data/codec/codecs.ts';
@@ -194,7 +194,7 @@ export abstract class ActorWorld extends WatchedWorld {
       ...(loadWorker && { loadWorker }),
       ...(settings.queues && { loadWorker: this.processes.around(loadWorker) }),
       ...(settings.fleet && { loadWorker: this.processes.around() }),
-      onLife: (event, error) => this.#onLifecycleEvent(event, error),
+      onIncarnation: (event, error) => this.#onLifecycleEvent(event, error),
     });
     this.history = new History(this.host.clock, settings);
     leases?.attach(this);
@@ -330,7 +330,7 @@ export abstract class ActorWorld extends WatchedWorld {
     await backup();
   }
 
-  #onLifecycleEvent(event: LifeEvent, error: unknown): void {
+  #onLifecycleEvent(event: IncarnationEvent, error: unknown): void {
     if (event.event === 'member' && event.present)
       for (const { gateway } of this.links.values()) gateway.nodeStarted(event.node);
     if (event.event !== 'crash') return;

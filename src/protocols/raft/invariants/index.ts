@@ -71,7 +71,7 @@ export function raftInvariants(
       if (event.type === 'preVoteReply' && !event.isMember)
         answers.removalArrives(senderOf(event), event.commit);
     });
-    watch(['beginTransfer'], ({ event }) => transfers.begins(node, event.order));
+    watch(['beginTransfer'], ({ event }) => transfers.begins(node, event.request));
     watch(['startElection'], ({ context }) => {
       if (isRemoved(node)) checkRemoved(context);
     });

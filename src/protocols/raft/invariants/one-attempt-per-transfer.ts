@@ -1,4 +1,4 @@
-import type { Order } from '../../../../machines/raft/messages.ts';
+import type { RequestId } from '../../../../machines/raft/messages.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 /**
@@ -8,13 +8,13 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 export class OneAttemptPerTransfer {
   readonly #tried = new Set<string>();
 
-  begins(leader: string, { term, number }: Order): void {
-    const order = `${number} of term ${term}`;
-    if (this.#tried.has(order))
+  begins(leader: string, { term, number }: RequestId): void {
+    const request = `${number} of term ${term}`;
+    if (this.#tried.has(request))
       throw new Violation(
         'one attempt per transfer',
-        `${leader} repeated the leadership transfer for request ${order}`,
+        `${leader} repeated the leadership transfer for request ${request}`,
       );
-    this.#tried.add(order);
+    this.#tried.add(request);
   }
 }

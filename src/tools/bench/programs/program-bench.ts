@@ -3,7 +3,7 @@ import type { ProgramCluster } from '../../../cluster/programs/program-cluster.t
 import { TimeoutError } from '../../../errors.ts';
 import { withinTime } from '../../../support/time-limit.ts';
 import type { History } from '../../checks/history.ts';
-import type { ProtocolDefinition } from '../../simulation/own-protocol/definition.ts';
+import type { ProtocolDefinition } from '../../simulation/user-protocol/definition.ts';
 import { ClosedLoop, type Measurement } from '../closed-loop.ts';
 import { median, mediansOf, rounded } from '../figures.ts';
 import type { RateRow } from '../rates.ts';

@@ -8,8 +8,8 @@ import type { RequestOptions } from '../../../cluster/programs/program-cluster.t
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TimeoutError } from '../../../errors.ts';
 import type { EndCall } from '../../checks/history.ts';
-import { CallRecorder } from '../../simulation/own-protocol/call-recorder.ts';
-import type { ProtocolDefinition, WorkloadClient } from '../../simulation/own-protocol/definition.ts';
+import { CallRecorder } from '../../simulation/user-protocol/call-recorder.ts';
+import type { ProtocolDefinition, WorkloadClient } from '../../simulation/user-protocol/definition.ts';
 import type { StartOperation } from '../closed-loop.ts';
 
 /** Runs a protocol's workload against real nodes, and records its calls. */

@@ -1,6 +1,6 @@
 import { pagePrompt } from '../../shell/page-prompt.ts';
-import type { DefinedProtocol } from '../../simulation/own-protocol/define-protocol.ts';
-import { ProgramSystem } from '../../simulation/own-protocol/program-system.ts';
+import type { DefinedProtocol } from '../../simulation/user-protocol/define-protocol.ts';
+import { ProgramSystem } from '../../simulation/user-protocol/program-system.ts';
 import { displayOf } from '../protocol-display.ts';
 import { SimulatedSession } from './simulated-session.ts';
 

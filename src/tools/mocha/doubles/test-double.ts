@@ -159,7 +159,7 @@ function statusOf(
   return {
     type: 'coordinatorStatus',
     ...idle,
-    life: 1,
+    incarnation: 1,
     followers,
     learner: undefined,
     open: [],

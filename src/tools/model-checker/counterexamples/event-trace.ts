@@ -4,9 +4,9 @@ import type { FrameEvent, TraceEvent, TraceRecord } from '../../../../actors/cor
 import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
 import { messageTypesOf } from '../../../../actors/encoding/codec.ts';
 import type { RunOutcome } from '../../../traces/trace.ts';
+import { afterSaved, type ClusterModel, isViolation } from '../cluster-model.ts';
 import { lostResponseOf } from '../event-steps.ts';
 import type { NodeState, Step } from '../nodes/node-states.ts';
-import { afterSaved, isViolation, type SmallWorld } from '../small-world.ts';
 import type { WorldListener } from '../world.ts';
 import type { WorldEvent } from '../world-events.ts';
 import {
@@ -29,14 +29,14 @@ export interface EventTrace {
 }
 
 /** Replays events, and records them as a trace. */
-export async function traceEvents(small: SmallWorld, events: readonly WorldEvent[]): Promise<EventTrace> {
-  const tracer = new Tracer(small);
+export async function traceEvents(model: ClusterModel, events: readonly WorldEvent[]): Promise<EventTrace> {
+  const tracer = new Tracer(model);
   if (events[0]?.kind !== 'start') await tracer.start();
-  small.world.listener = tracer;
-  let state = small.start;
+  model.world.listener = tracer;
+  let state = model.start;
   let outcome: RunOutcome = { violated: false };
   for (const event of events) {
-    const next = await afterSaved(small.world, state, event);
+    const next = await afterSaved(model.world, state, event);
     if (isViolation(next)) {
       outcome = {
         violated: true,
@@ -51,11 +51,11 @@ export async function traceEvents(small: SmallWorld, events: readonly WorldEvent
   const actorsAfter: EventTrace['actorsAfter'] = async (count, selection) => {
     const actors = new Map<string, readonly ActorView[]>();
     for (const node of tracer.states[count - 1]!)
-      actors.set(node.node, await small.nodes.actorsOf(node, selection));
+      actors.set(node.node, await model.nodes.actorsOf(node, selection));
     return actors;
   };
   const contentsAfter: EventTrace['contentsAfter'] = async (count, read) => {
-    for (const node of tracer.states[count - 1]!) read(node.node, await small.nodes.contentsOf(node));
+    for (const node of tracer.states[count - 1]!) read(node.node, await model.nodes.contentsOf(node));
   };
   return { records: tracer.records, outcome, actorsAfter, contentsAfter };
 }
@@ -75,20 +75,20 @@ class Tracer implements WorldListener {
   readonly records: TraceRecord[] = [];
   /** The states of the nodes at each record. */
   readonly states: (readonly NodeState[])[] = [];
-  readonly #small: SmallWorld;
+  readonly #model: ClusterModel;
   /** The ids of the frames in flight. Equal frames on one link are interchangeable. */
   readonly #inFlight = new Map<string, string[]>();
   #nodes: readonly NodeState[];
   #atMs = 0;
   #event: WorldEvent = { kind: 'start' };
 
-  constructor(small: SmallWorld) {
-    this.#small = small;
-    this.#nodes = small.start.nodes;
+  constructor(model: ClusterModel) {
+    this.#model = model;
+    this.#nodes = model.start.nodes;
   }
 
   async start(): Promise<void> {
-    const { start, nodes } = this.#small;
+    const { start, nodes } = this.#model;
     for (const state of start.nodes) {
       const { node } = state;
       this.#add({ event: 'start', node, life: state.image.starts });
@@ -118,7 +118,7 @@ class Tracer implements WorldListener {
       for (const frame of queued) this.#frame(LOST, frame);
     else if (event.kind === 'lose') this.#frame(LOST, queued[0]!);
     else if ('operation' in event) {
-      const { operations, frames, names } = this.#small;
+      const { operations, frames, names } = this.#model;
       const { role, client, message } = operations[event.operation]!;
       const repeated = requestsOf(state).find(({ operation }) => operation === event.operation);
       const frame =
@@ -149,7 +149,7 @@ class Tracer implements WorldListener {
     this.states[this.states.length - 1] = this.#nodes;
     for (const change of changes) this.#add({ event: 'state', node, ...change });
     for (const { to, frame } of sent)
-      this.#frame({ event: 'send' }, { frame, from, to: this.#small.names.indexOf(to) });
+      this.#frame({ event: 'send' }, { frame, from, to: this.#model.names.indexOf(to) });
     for (const frame of answers) this.#frame({ event: 'send' }, { frame, from, to: CLIENT });
     if (hasCrashed && isDown) this.#add({ event: 'crash', node, life: image.starts, reason: 'killed' });
     for (const [index, frame] of answers.entries())
@@ -166,7 +166,7 @@ class Tracer implements WorldListener {
   }
 
   #frame(event: FrameEvent, { frame, ...link }: HeldFrame): void {
-    const { names, frames } = this.#small;
+    const { names, frames } = this.#model;
     const [from, to] = [names[link.from] ?? CLIENTS, names[link.to] ?? CLIENTS];
     const key = `${from} ${to} ${frame}`;
     const ids = this.#inFlight.get(key) ?? [];

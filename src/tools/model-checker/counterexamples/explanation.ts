@@ -1,7 +1,7 @@
 import type { Violation } from '../../simulation/violation.ts';
+import { afterSaved, type ClusterModel, isViolation } from '../cluster-model.ts';
 import type { FairEvents } from '../liveness/liveness-check.ts';
 import type { NodeState, Step } from '../nodes/node-states.ts';
-import { afterSaved, isViolation, type SmallWorld } from '../small-world.ts';
 import type { WorldListener } from '../world.ts';
 import type { Link, WorldEvent } from '../world-events.ts';
 import { FROM_CLIENT, framesInFlight, heldOf, type WorldState } from '../world-state.ts';
@@ -35,10 +35,10 @@ const OVERTAKEN =
  * Replays events and explains the resulting violation by its causes. If there is no violation, shows the last
  * actions.
  */
-export async function explain(small: SmallWorld, events: readonly WorldEvent[]): Promise<Explanation> {
-  const { world } = small;
-  const recorder = new ActionRecorder(small);
-  let state = small.start;
+export async function explain(model: ClusterModel, events: readonly WorldEvent[]): Promise<Explanation> {
+  const { world } = model;
+  const recorder = new ActionRecorder(model);
+  let state = model.start;
   world.listener = recorder;
   let violation: Violation | undefined;
   for (const event of events) {
@@ -51,13 +51,13 @@ export async function explain(small: SmallWorld, events: readonly WorldEvent[]):
   }
   const { actions } = recorder;
   const ranked = violation === undefined ? actions.toReversed() : causesOf(violation, actions);
-  const { own } = small.protocol;
-  if (own === undefined) return { violation, lines: linesOf(actions, ranked, LINES_MAX) };
+  const { user } = model.protocol;
+  if (user === undefined) return { violation, lines: linesOf(actions, ranked, LINES_MAX) };
   const { path, loop } = recorder.parts;
   const races = actions.filter(({ overtaken }) => overtaken.length > 0);
   // A user's invariant may read any node, so every action is a possible cause.
   const all = [...new Set([...ranked.slice(0, 1), ...races, ...ranked, ...actions.toReversed()])];
-  const notes = [...own.doubts(), ...(races.length > 0 ? [OVERTAKEN] : [])];
+  const notes = [...user.doubts(), ...(races.length > 0 ? [OVERTAKEN] : [])];
   return {
     violation,
     lines: [...linesOf(actions.slice(0, path?.first), all, OWN_LINES_MAX), ...fairLinesOf(recorder, all)],
@@ -95,7 +95,7 @@ class ActionRecorder implements WorldListener {
   #delayed: readonly string[] = [];
   /** Those of them that no action has named yet. */
   #overtaken: string[] = [];
-  readonly #small: SmallWorld;
+  readonly #model: ClusterModel;
   readonly #last = new Map<string, NodeAction>();
   /** For each link, the actions that sent its queued frames. */
   readonly #senders: (NodeAction | undefined)[][];
@@ -106,9 +106,9 @@ class ActionRecorder implements WorldListener {
   /** The actions that sent the held frames, by frame. */
   readonly #heldSenders = new Map<number, NodeAction | undefined>();
 
-  constructor(small: SmallWorld) {
-    this.#small = small;
-    this.#senders = small.start.links.map((frames) => frames.map(() => undefined));
+  constructor(model: ClusterModel) {
+    this.#model = model;
+    this.#senders = model.start.links.map((frames) => frames.map(() => undefined));
   }
 
   begins(part: 'path' | 'loop', events: readonly WorldEvent[]): void {
@@ -116,10 +116,10 @@ class ActionRecorder implements WorldListener {
   }
 
   #noteOvertaken(state: WorldState, { kind }: WorldEvent): void {
-    const { names } = this.#small;
+    const { names } = this.#model;
     const inFlight = framesInFlight(state).map(
       ({ frame, from, to }) =>
-        `${messagesIn(this.#small, [frame])} from ${names[from] ?? 'a client'} to ${names[to]}`,
+        `${messagesIn(this.#model, [frame])} from ${names[from] ?? 'a client'} to ${names[to]}`,
     );
     const named = this.#delayed.filter((message) => inFlight.includes(message));
     this.#delayed = kind === 'pass' || kind === 'time' ? [...new Set(inFlight)] : named;
@@ -128,13 +128,13 @@ class ActionRecorder implements WorldListener {
 
   happens(state: WorldState, event: WorldEvent): void {
     const { links, held } = state;
-    if (this.#small.protocol.own !== undefined && this.parts.path === undefined)
+    if (this.#model.protocol.user !== undefined && this.parts.path === undefined)
       this.#noteOvertaken(state, event);
     this.#event = event;
     this.#frames = [];
     this.#sender = undefined;
     this.#from = undefined;
-    const { names } = this.#small;
+    const { names } = this.#model;
     if (event.kind === 'deliver') {
       const link = this.#linkOf(event.from, event.to);
       this.#frames = links[link]!.slice(0, 1);
@@ -157,7 +157,7 @@ class ActionRecorder implements WorldListener {
     else if (event.kind === 'start') for (const senders of this.#senders) senders.length = 0;
     else if (event.kind === 'cut') this.#lose(event, links, event.from, event.to);
     else if (event.kind === 'cutOff')
-      for (const other of this.#small.names.keys()) {
+      for (const other of this.#model.names.keys()) {
         this.#lose(event, links, event.node, other);
         this.#lose(event, links, other, event.node);
       }
@@ -176,11 +176,11 @@ class ActionRecorder implements WorldListener {
     { from, to }: Link,
     senders: readonly (NodeAction | undefined)[],
   ): void {
-    const { names } = this.#small;
+    const { names } = this.#model;
     this.actions.push({
       event,
       node: names[to]!,
-      cause: causeOf(this.#small, event, frames),
+      cause: causeOf(this.#model, event, frames),
       senders: [names[from] ?? 'a client'],
       consequences: [],
       overtaken: [],
@@ -197,13 +197,13 @@ class ActionRecorder implements WorldListener {
     // When time advances at all nodes, only some of them act.
     if (event.kind === 'pass' && !step.isActive && !isViolation) return;
     if (event.kind === 'idle' && index > 0) return;
-    const { names } = this.#small;
+    const { names } = this.#model;
     const action: NodeAction = {
       event,
       node: event.kind === 'idle' ? 'every node' : node,
-      cause: causeOf(this.#small, event, this.#frames, before, step.elapsedMs),
+      cause: causeOf(this.#model, event, this.#frames, before, step.elapsedMs),
       senders: this.#from === undefined ? [] : [this.#from],
-      consequences: consequencesOf(this.#small, event, before, step),
+      consequences: consequencesOf(this.#model, event, before, step),
       overtaken: this.#overtaken.splice(0),
       claims: step.claims,
       hasAnswered: step.answers.length > 0,
@@ -217,7 +217,7 @@ class ActionRecorder implements WorldListener {
   }
 
   #linkOf(from: number, to: number): number {
-    return from * this.#small.names.length + to;
+    return from * this.#model.names.length + to;
   }
 }
 

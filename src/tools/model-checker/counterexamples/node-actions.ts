@@ -3,11 +3,11 @@ import { type Message, roleOf } from '../../../../actors/core/address.ts';
 import { shortened } from '../../../support/text.ts';
 import { showValue } from '../../../traces/show-record.ts';
 import type { Claim } from '../claims.ts';
+import type { ClusterModel } from '../cluster-model.ts';
 import { lostResponseOf } from '../event-steps.ts';
 import { CENTURY_MS } from '../liveness/fair-run.ts';
 import { roundedMs } from '../nodes/identity.ts';
 import type { NodeState, Step } from '../nodes/node-states.ts';
-import type { SmallWorld } from '../small-world.ts';
 import type { WorldEvent } from '../world-events.ts';
 
 /** A node's response to an event, together with the actions that caused it. */
@@ -33,16 +33,16 @@ export const ADVANCES = 'advances its clock';
 
 /** Describes the trigger of an action. `frames` are the frames that arrive or are lost. */
 export function causeOf(
-  small: SmallWorld,
+  model: ClusterModel,
   event: WorldEvent,
   frames: readonly number[],
   before?: NodeState,
   elapsedMs = 0,
 ): string {
   const isDown = before?.phase === 'down';
-  const request = 'operation' in event ? small.operations[event.operation]!.name : undefined;
+  const request = 'operation' in event ? model.operations[event.operation]!.name : undefined;
   if (isDown && (request !== undefined || frames.length > 0))
-    return `is down, and misses ${request ?? messagesIn(small, frames)}`;
+    return `is down, and misses ${request ?? messagesIn(model, frames)}`;
   if ('fate' in event)
     return `${event.fate === 'lost' ? 'never receives' : 'does not yet receive'} ${request}`;
   switch (event.kind) {
@@ -54,48 +54,48 @@ export function causeOf(
     case 'retry':
       return `is asked again to ${request}`;
     case 'deliver':
-      return `receives ${messagesIn(small, frames)}`;
+      return `receives ${messagesIn(model, frames)}`;
     case 'release':
-      return `belatedly receives ${messagesIn(small, frames)}`;
+      return `belatedly receives ${messagesIn(model, frames)}`;
     case 'hold':
-      return `does not yet receive ${event.isCopy ? 'a duplicate of ' : ''}${messagesIn(small, frames)}`;
+      return `does not yet receive ${event.isCopy ? 'a duplicate of ' : ''}${messagesIn(model, frames)}`;
     case 'lose':
     case 'cut':
     case 'cutOff':
-      return `never receives ${messagesIn(small, frames)}`;
+      return `never receives ${messagesIn(model, frames)}`;
     case 'ask':
       return `is asked to ${request}`;
     case 'crash':
       return event.staysDown ? 'crashes' : 'crashes and restarts';
     default:
       if (event.kind === 'idle' && event.ms === CENTURY_MS) return `${ADVANCES} by a century`;
-      return small.protocol.own === undefined ? ADVANCES : `${ADVANCES} by ${roundedMs(elapsedMs)} ms`;
+      return model.protocol.user === undefined ? ADVANCES : `${ADVANCES} by ${roundedMs(elapsedMs)} ms`;
   }
 }
 
 export function consequencesOf(
-  small: SmallWorld,
+  model: ClusterModel,
   event: WorldEvent,
   before: NodeState,
   step: Step,
 ): string[] {
   const { sent, answers, claims, changes, draws, next, elapsedMs } = step;
   const lost = lostResponseOf(event, step);
-  const { frames, protocol } = small;
+  const { frames, protocol } = model;
   const receivers = new Map<string, string[]>();
   for (const { to, frame } of sent) {
-    const names = messagesIn(small, [frame]);
+    const names = messagesIn(model, [frame]);
     receivers.set(names, [...(receivers.get(names) ?? []), to]);
   }
   const responses = answers.map((frame, index) => {
     const shown = frames
       .envelopesOf(frame)
-      .map(({ message }) => (protocol.own === undefined ? message.type : showMessage(message)));
+      .map(({ message }) => (protocol.user === undefined ? message.type : showMessage(message)));
     return `sends ${shown.join(', ')} to a client${index === lost ? `, which ${event.isSlow ? 'does not yet receive' : 'never receives'} it` : ''}`;
   });
-  const fields = protocol.own?.changes(before.view, next.view, elapsedMs) ?? [];
+  const fields = protocol.user?.changes(before.view, next.view, elapsedMs) ?? [];
   const entered =
-    protocol.own === undefined
+    protocol.user === undefined
       ? []
       : changes.filter(({ before, after }) => before !== null && after !== null);
   return [
@@ -139,8 +139,8 @@ export function formatAction({ node, cause, senders, consequences, overtaken }: 
 }
 
 /** Formats the distinct messages in these frames. */
-export function messagesIn({ frames, protocol }: SmallWorld, numbers: readonly number[]): string {
-  const show = protocol.own === undefined ? nameOf : showMessage;
+export function messagesIn({ frames, protocol }: ClusterModel, numbers: readonly number[]): string {
+  const show = protocol.user === undefined ? nameOf : showMessage;
   const envelopes = numbers.flatMap((frame) => frames.envelopesOf(frame));
   return [...new Set(envelopes.map(({ message }) => show(message)))].join(', ');
 }

@@ -1,11 +1,11 @@
 import { minimize } from '../../../support/delta-debugging.ts';
 import type { Violation } from '../../simulation/violation.ts';
-import { isViolation, type SmallWorld } from '../small-world.ts';
+import { type ClusterModel, isViolation } from '../cluster-model.ts';
 import type { WorldEvent } from '../world-events.ts';
 
 /** Removes the events that a violation does not need, and the events that become impossible without them. */
 export function shorten(
-  { world, start }: SmallWorld,
+  { world, start }: ClusterModel,
   events: readonly WorldEvent[],
   { invariant }: Violation,
   isOver: () => boolean = () => false,

@@ -1,6 +1,6 @@
 import { Violation, violationIn } from '../../simulation/violation.ts';
 import type { ClientHistories } from '../client-histories.ts';
-import type { Settle } from '../small-protocol.ts';
+import type { Settle } from '../protocol-model.ts';
 import type { WorldState } from '../world-state.ts';
 import { hasFaults, isQuiet, requestsOf } from '../world-state.ts';
 import { answerableRequestsOf } from './fair-run.ts';

@@ -1,12 +1,12 @@
 import { types } from 'node:util';
-import { floodOf } from '../../simulation/own-protocol/flood.ts';
+import { floodOf } from '../../simulation/user-protocol/flood.ts';
 import { Violation } from '../../simulation/violation.ts';
 import type { Breaks } from '../breaks.ts';
 import { EventSteps } from '../event-steps.ts';
 import type { Frames } from '../frames.ts';
 import type { NodeStates } from '../nodes/node-states.ts';
+import type { UserProtocolModel } from '../protocol-model.ts';
 import { PackedStates } from '../search/packed-states.ts';
-import type { OwnProtocol } from '../small-protocol.ts';
 import type { StateChecks } from '../state-checks.ts';
 import type { World } from '../world.ts';
 import type { WorldEvent } from '../world-events.ts';
@@ -43,7 +43,7 @@ export interface LivenessOptions {
   readonly nodes: NodeStates;
   readonly frames: Frames;
   readonly checks: StateChecks | undefined;
-  readonly own: OwnProtocol | undefined;
+  readonly user: UserProtocolModel | undefined;
 }
 
 const MET: Ending = { kind: 'met' };
@@ -90,7 +90,7 @@ export class LivenessCheck {
     if (this.#hasStopped && !mayBeDeadEnd()) return undefined;
     const start = this.#positionOf(state);
     if (this.#passed.has(start.key)) return undefined;
-    const run = this.#runFrom(start, this.#options.own !== undefined);
+    const run = this.#runFrom(start, this.#options.user !== undefined);
     const ending = await this.#follow(run, this.#goal, this.#passed);
     if (ending.kind === 'failed') {
       if (ending.isFlood || !(await this.#isCausedByRepetitions([start, run.position], ending)))
@@ -160,12 +160,12 @@ export class LivenessCheck {
   }
 
   #runFrom(start: Position, repeatsRequests: boolean): FairRun {
-    const { own } = this.#options;
+    const { user } = this.#options;
     return new FairRun(start, {
       repeatsRequests,
       roundsMax: this.#hasStopped ? DEAD_END_ROUNDS_MAX : ROUNDS_MAX,
-      restartsNodes: own?.assumes.crashStop === undefined,
-      readsTime: own?.readsTime === true,
+      restartsNodes: user?.assumes.crashStop === undefined,
+      readsTime: user?.readsTime === true,
     });
   }
 
@@ -210,7 +210,8 @@ export class LivenessCheck {
     let violation = goal.failureIn(position.state);
     for (const { state } of loop) violation ??= goal.failureIn(state);
     // A built-in protocol settles within far fewer rounds, whatever it draws.
-    if (this.#options.own === undefined && violation !== undefined) return failed(violation, eventsOf(moves));
+    if (this.#options.user === undefined && violation !== undefined)
+      return failed(violation, eventsOf(moves));
     if (loopStart === undefined) return { kind: 'endless', violation };
     if (violation === undefined) return MET;
     if (loop.some(({ hasDraws }) => hasDraws)) return { kind: 'random', violation };

@@ -1,6 +1,6 @@
 import type { Violation } from '../../simulation/violation.ts';
 import type { Breaks } from '../breaks.ts';
-import type { OwnProtocol, SmallProtocol } from '../small-protocol.ts';
+import type { ProtocolModel, UserProtocolModel } from '../protocol-model.ts';
 import type { LivenessChecks, World, WorldListener } from '../world.ts';
 import type { CheckEvent } from '../world-events.ts';
 import type { WorldState } from '../world-state.ts';
@@ -14,15 +14,15 @@ export class Liveness implements LivenessChecks {
   /** Set while a search runs, so that its time limit also interrupts a fair run. */
   breaks: Breaks | undefined;
   readonly #world: World;
-  readonly #own: OwnProtocol | undefined;
+  readonly #user: UserProtocolModel | undefined;
   readonly #checks: Readonly<Record<CheckEvent['kind'], LivenessCheck | undefined>>;
   #beyondBounds: Violation | undefined;
 
-  constructor(options: Omit<LivenessOptions, 'own'>, { own, settle }: SmallProtocol) {
+  constructor(options: Omit<LivenessOptions, 'user'>, { user, settle }: ProtocolModel) {
     const { world, checks } = options;
     this.#world = world;
-    this.#own = own;
-    const checkOf = (goal: Goal | undefined) => goal && new LivenessCheck(goal, { ...options, own });
+    this.#user = user;
+    const checkOf = (goal: Goal | undefined) => goal && new LivenessCheck(goal, { ...options, user });
     this.#checks = {
       rest: checkOf(settle === undefined ? allAnswered(world.clients) : allSettled(settle, world.clients)),
       eventually: checkOf(checks && { name: 'eventually', failureIn: (state) => checks.unmetIn(state) }),
@@ -34,12 +34,12 @@ export class Liveness implements LivenessChecks {
     { kind }: CheckEvent,
     listener: WorldListener | undefined,
   ): Promise<Violation | undefined> {
-    const seeksDeadlock = kind === 'rest' && this.#own !== undefined;
+    const seeksDeadlock = kind === 'rest' && this.#user !== undefined;
     // A shortened run may lack the operation that a client waits for.
     if (seeksDeadlock && !mayDeadlock(state, this.#world.clients)) return undefined;
     const run = await this.#checks[kind]?.check(state, this.breaks);
     if (run === undefined) return undefined;
-    if (seeksDeadlock && !this.#own.deadlockFree && !(run.violation instanceof Deadlock) && !run.isFlood) {
+    if (seeksDeadlock && !this.#user.deadlockFree && !(run.violation instanceof Deadlock) && !run.isFlood) {
       // The protocol has asked for no run beyond the bounds, within which it may be correct.
       this.#beyondBounds ??= run.violation;
       return undefined;

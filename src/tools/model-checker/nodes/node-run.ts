@@ -7,10 +7,10 @@ import type { Timer } from '../../../../actors/core/timers.ts';
 import type { Clock, Random, World } from '../../../../actors/core/world.ts';
 import type { JournalKey } from '../../../../actors/storage/journal.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { checkLocalFlood } from '../../simulation/own-protocol/flood.ts';
+import { checkLocalFlood } from '../../simulation/user-protocol/flood.ts';
 import { type DiskListener, watchDisk } from '../../simulation/watch/disk-watch.ts';
 import type { Frames } from '../frames.ts';
-import type { LoadNode, OwnProtocol } from '../small-protocol.ts';
+import type { LoadNode, UserProtocolModel } from '../protocol-model.ts';
 import { Draws } from './draws.ts';
 import { type DiskImage, roundedMs } from './identity.ts';
 import type { NodeEvent, TaskKind, Unflushed } from './node-events.ts';
@@ -37,7 +37,7 @@ export interface NodeRunOptions {
   readonly image: DiskImage;
   readonly frames: Frames;
   readonly watchers: readonly DiskListener[];
-  readonly own: Pick<OwnProtocol, 'run' | 'needsTime' | 'keepsDone'> | undefined;
+  readonly user: Pick<UserProtocolModel, 'run' | 'needsTime' | 'keepsDone'> | undefined;
   /** Whether to record the changes of state values. */
   readonly isTraced: boolean;
   /** Sets the clock ahead from the start. */
@@ -83,7 +83,7 @@ export class NodeRun implements World {
   /** The timers before the last event. */
   #timers: readonly Timer[] = [];
   readonly #frames: Frames;
-  readonly #own: NodeRunOptions['own'];
+  readonly #user: NodeRunOptions['user'];
   readonly #nodes: readonly string[];
   readonly #node: Node;
   readonly #starts: number;
@@ -98,16 +98,16 @@ export class NodeRun implements World {
   /** The number of frames sent before the first flush completed. */
   #early: number | undefined;
 
-  constructor({ name, nodes, image, frames, watchers, own, isTraced, shiftMs }: NodeRunOptions) {
-    this.#own = own;
-    this.keepsDone = own?.keepsDone;
+  constructor({ name, nodes, image, frames, watchers, user, isTraced, shiftMs }: NodeRunOptions) {
+    this.#user = user;
+    this.keepsDone = user?.keepsDone;
     this.#frames = frames;
     this.#nowMs = image.nowMs + shiftMs;
     this.traceState = isTraced ? (change) => this.changes.push(change) : undefined;
     this.name = name;
     this.#nodes = nodes;
     this.#starts = image.starts + 1;
-    this.draws = new Draws(nodes.indexOf(name), nodes.length, this.#starts, own !== undefined);
+    this.draws = new Draws(nodes.indexOf(name), nodes.length, this.#starts, user !== undefined);
     this.random = this.draws.random;
     for (const disk of ['journal', 'store'] as const) {
       for (const record of image[disk].from('')) this.#disks[disk].records.put(record);
@@ -275,7 +275,7 @@ export class NodeRun implements World {
   /** The content that the disks would have if the node crashed now. */
   get image(): DiskImage {
     const { journal, store } = this.#disks;
-    const nowMs = this.#own?.needsTime ? this.#nowMs : 0;
+    const nowMs = this.#user?.needsTime ? this.#nowMs : 0;
     return { journal: journal.records.copy(), store: store.records.copy(), starts: this.#starts, nowMs };
   }
 
@@ -353,8 +353,8 @@ export class NodeRun implements World {
   }
 
   #runWatched(code: () => void): void {
-    if (this.#own === undefined) code();
-    else this.#own.run(code);
+    if (this.#user === undefined) code();
+    else this.#user.run(code);
   }
 
   #crash(): void {
@@ -369,7 +369,7 @@ export class NodeRun implements World {
   #activity(): string {
     const { actors, timers } = this.#node.state;
     // A user's timer may change only a context, for example to count ticks.
-    if (this.#own !== undefined) return timers.map(({ sequence }) => sequence).join();
+    if (this.#user !== undefined) return timers.map(({ sequence }) => sequence).join();
     const values = actors.map(({ snapshot }) => snapshot.value);
     return `${this.#sent.length} ${this.journal.flushes} ${JSON.stringify(values)}`;
   }

@@ -5,12 +5,12 @@ import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
 import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
 import { viewOfRecords } from '../../../../actors/storage/memory-journal.ts';
 import { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
-import { BadProtocolError } from '../../simulation/own-protocol/mistakes.ts';
+import { BadProtocolError } from '../../simulation/user-protocol/mistakes.ts';
 import type { Claim, ClaimCollector } from '../claims.ts';
 import type { FactSets } from '../facts.ts';
 import type { Frames } from '../frames.ts';
 import { Interned } from '../interned.ts';
-import type { LoadNode, SmallProtocol } from '../small-protocol.ts';
+import type { LoadNode, ProtocolModel } from '../protocol-model.ts';
 import type { Coverage, RolePart } from './coverage.ts';
 import type { Draw } from './draws.ts';
 import { type DiskImage, Identities, identityOfImage, type StateDescription } from './identity.ts';
@@ -73,7 +73,7 @@ export interface NodeState {
   readonly nextTimerMs: number;
   /** Whether clients treat the node as a leader. */
   readonly isLeading: boolean;
-  /** See {@link SmallProtocol.view}. A node that is down has the view that a restart would give it. */
+  /** See {@link ProtocolModel.view}. A node that is down has the view that a restart would give it. */
   view: unknown;
   /** The messages in a paused node, if they are tracked. */
   readonly waitingMessages: readonly Envelope[];
@@ -93,7 +93,7 @@ interface NodeStatesOptions {
   readonly frames: Frames;
   readonly claims: ClaimCollector;
   readonly facts: FactSets;
-  readonly protocol: Pick<SmallProtocol, 'isLeading' | 'watchers' | 'view' | 'judging' | 'own'> &
+  readonly protocol: Pick<ProtocolModel, 'isLeading' | 'watchers' | 'view' | 'judging' | 'user'> &
     StateDescription;
   readonly coverage: Coverage;
   readonly tracksMessages: boolean;
@@ -138,7 +138,7 @@ export class NodeStates {
 
   constructor(options: NodeStatesOptions) {
     this.#options = options;
-    this.#identities = new Identities(options.protocol, options.protocol.own !== undefined);
+    this.#identities = new Identities(options.protocol, options.protocol.user !== undefined);
   }
 
   get size(): number {
@@ -261,7 +261,7 @@ export class NodeStates {
       draws: run.draws.branching,
       hasFixedDraws: run.draws.hasFixed,
       // The timers of the built-in protocols are aligned to a beat.
-      slackMs: protocol.own === undefined ? 0 : run.slackMs,
+      slackMs: protocol.user === undefined ? 0 : run.slackMs,
       elapsedMs: run.nowMs - nowMs,
       failure: run.failure ?? next.broken,
     };
@@ -271,14 +271,23 @@ export class NodeStates {
   async #whileDown(state: NodeState, event: NodeEvent): Promise<Step | undefined> {
     if (event.kind === 'time') return undefined;
     const elapsedMs = event.kind === 'pass' ? event.ms : 0;
-    const nowMs = this.#options.protocol.own?.needsTime ? state.image.nowMs + elapsedMs : 0;
+    const nowMs = this.#options.protocol.user?.needsTime ? state.image.nowMs + elapsedMs : 0;
     return { ...EMPTY_STEP, elapsedMs, next: await this.#down(state.node, { ...state.image, nowMs }) };
   }
 
   #runOf({ node: name, image }: NodeState, shiftMs = 0): NodeRun {
     const { nodes, frames, protocol, isTraced } = this.#options;
-    const { own } = protocol;
-    return new NodeRun({ name, nodes, image, frames, watchers: protocol.watchers(), own, isTraced, shiftMs });
+    const { user } = protocol;
+    return new NodeRun({
+      name,
+      nodes,
+      image,
+      frames,
+      watchers: protocol.watchers(),
+      user,
+      isTraced,
+      shiftMs,
+    });
   }
 
   /** Returns a run in this state for the caller's exclusive use. */
@@ -289,14 +298,14 @@ export class NodeStates {
     const events: NodeEvent[] = [];
     let down = state;
     for (; down.origin !== undefined; down = down.origin.before) events.push(down.origin.event);
-    const { own } = this.#options.protocol;
+    const { user } = this.#options.protocol;
     // States that differ only in their time count as equal. A replay at another time shows whether they are.
-    const isShifted = mayShift && own?.readsTime === true && !own.needsTime;
+    const isShifted = mayShift && user?.readsTime === true && !user.needsTime;
     const run = this.#runOf(down, isShifted ? SHIFT_MS : 0);
     await run.start(this.#options.load, events.pop()!);
     for (const event of events.reverse()) run.apply(event);
     this.#take(run);
-    if (own === undefined || this.#states.is(this.#identify(run, state.origin!).identity, state.number))
+    if (user === undefined || this.#states.is(this.#identify(run, state.origin!).identity, state.number))
       return run;
     throw new BadProtocolError(
       isShifted
@@ -312,7 +321,7 @@ export class NodeStates {
     { before, event }: Origin,
   ): { readonly identity: string; readonly image: DiskImage; readonly copy: unknown } {
     const { name, nowMs, image, state } = run;
-    const copy = this.#options.protocol.own?.copy(state, nowMs);
+    const copy = this.#options.protocol.user?.copy(state, nowMs);
     // The queues of a paused node cannot be compared, so it is identified by the way in which it came to pause.
     const path = run.phase === 'idle' ? '' : `${before.number} ${keyOf(event)}`;
     return {

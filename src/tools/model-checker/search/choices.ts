@@ -1,8 +1,8 @@
 import type { ClientHistories } from '../client-histories.ts';
+import type { ClusterModel } from '../cluster-model.ts';
 import { mayDeadlock } from '../liveness/goals.ts';
 import type { NodeState } from '../nodes/node-states.ts';
-import type { PossibleFaults, SmallProtocol } from '../small-protocol.ts';
-import type { SmallWorld } from '../small-world.ts';
+import type { PossibleFaults, ProtocolModel } from '../protocol-model.ts';
 import type { CheckEvent, Variation } from '../world-events.ts';
 import {
   bitOfLink,
@@ -43,19 +43,19 @@ export class Choices {
   readonly #limits: Limits;
   readonly #space: Space;
   readonly #clients: ClientHistories;
-  readonly #protocol: SmallProtocol;
+  readonly #protocol: ProtocolModel;
   readonly #faults: PossibleFaults;
   /** What every crash has in common. */
   readonly #crash: Pick<Variation, 'staysDown'>;
 
-  constructor({ names, world, protocol }: SmallWorld, limits: Limits, faults: PossibleFaults) {
+  constructor({ names, world, protocol }: ClusterModel, limits: Limits, faults: PossibleFaults) {
     this.#nodes = names.length;
     this.#limits = limits;
     this.#space = limits.space;
     this.#clients = world.clients;
     this.#protocol = protocol;
     this.#faults = faults;
-    this.#crash = protocol.own?.assumes.crashStop === undefined ? {} : { staysDown: true };
+    this.#crash = protocol.user?.assumes.crashStop === undefined ? {} : { staysDown: true };
   }
 
   /** Returns the next events of the default schedule. */
@@ -77,11 +77,11 @@ export class Choices {
 
   /** Returns the liveness checks of a user's protocol that apply to a state. */
   checks(state: WorldState, seeksDeadlock: boolean): CheckEvent[] {
-    const { own } = this.#protocol;
+    const { user } = this.#protocol;
     const checks: CheckEvent[] = [];
-    if (seeksDeadlock && own?.hasAllOperations && mayDeadlock(state, this.#clients))
+    if (seeksDeadlock && user?.hasAllOperations && mayDeadlock(state, this.#clients))
       checks.push({ kind: 'rest' });
-    if (own?.hasEventually && !hasSlowResponse(state)) checks.push({ kind: 'eventually' });
+    if (user?.hasEventually && !hasSlowResponse(state)) checks.push({ kind: 'eventually' });
     return checks;
   }
 
@@ -116,7 +116,7 @@ export class Choices {
     const calls = this.#clientCalls(state);
     if (calls.length > 0 && !state.isWaiting) events.push({ kind: 'wait' });
     const isAwaited = calls.length > 0 || state.held.length > 0 || busyLinks(state).length > 0;
-    if (this.#protocol.own && isAwaited && this.#mayPassTime(state)) events.push({ kind: 'idle' });
+    if (this.#protocol.user && isAwaited && this.#mayPassTime(state)) events.push({ kind: 'idle' });
     return [...events, ...this.#repeated(state, calls), ...this.#retries(state, true)];
   }
 
@@ -131,7 +131,7 @@ export class Choices {
     if (this.#mayPassTime(state)) {
       if (hasOwnClocks) for (const node of state.nodes.keys()) events.push({ kind: 'time', node });
       else events.push({ kind: 'pass' });
-      if (this.#protocol.own) events.push({ kind: 'idle' });
+      if (this.#protocol.user) events.push({ kind: 'idle' });
     }
     if (isBasic && this.#limits.allows('crashes', state))
       for (const event of [...events])
@@ -145,8 +145,8 @@ export class Choices {
   }
 
   #mayPassTime(state: WorldState): boolean {
-    if (nextTimerMsOf(state) === Number.POSITIVE_INFINITY && !this.#protocol.own?.readsTime) return false;
-    if (this.#protocol.own?.assumes.timelyMessages && !isQuiet(state)) return false;
+    if (nextTimerMsOf(state) === Number.POSITIVE_INFINITY && !this.#protocol.user?.readsTime) return false;
+    if (this.#protocol.user?.assumes.timelyMessages && !isQuiet(state)) return false;
     // With common clocks, the turns that a timer causes take no time.
     if (!this.#space.hasOwnClocks && state.nodes.some(({ phase }) => phase === 'turn')) return false;
     return this.#limits.allows('timers', state);

@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8';
 import { Breaks, Interrupted } from '../breaks.ts';
-import type { SmallWorld } from '../small-world.ts';
+import type { ClusterModel } from '../cluster-model.ts';
 import type { Bounds, Space } from './bounds.ts';
 import { Search, type SearchOptions, type SearchResult } from './search.ts';
 
@@ -28,16 +28,16 @@ export class Passes {
   /** The results of each track so far, including that of its running pass. */
   readonly #results: SearchResult[][] = [];
   readonly #running = new Set<{ track: Track; results: SearchResult[]; search: Search; statesMax: number }>();
-  readonly #small: SmallWorld;
+  readonly #model: ClusterModel;
   readonly #options: PassesOptions;
   readonly #all: Space;
   readonly #basic: Space;
   #long: Space | undefined;
 
-  constructor(small: SmallWorld, bounds: Bounds, options: PassesOptions) {
-    this.#small = small;
+  constructor(model: ClusterModel, bounds: Bounds, options: PassesOptions) {
+    this.#model = model;
     this.#options = options;
-    const hasOwnClocks = bounds.surprises === undefined && !small.protocol.own?.assumes.timelyMessages;
+    const hasOwnClocks = bounds.surprises === undefined && !model.protocol.user?.assumes.timelyMessages;
     const all = { ...bounds, isBasic: false, hasOwnClocks };
     this.#all = all;
     this.#basic = { ...all, ...BASIC };
@@ -91,13 +91,13 @@ export class Passes {
    */
   async run(statesMax: number, isOver: () => boolean): Promise<void> {
     const breaks = new Breaks(() => isOver() || isHeapFull());
-    this.#small.liveness.breaks = breaks;
+    this.#model.liveness.breaks = breaks;
     try {
       await this.#takeTurns(statesMax, breaks);
     } catch (error) {
       if (!(error instanceof Interrupted)) throw error;
     } finally {
-      this.#small.liveness.breaks = undefined;
+      this.#model.liveness.breaks = undefined;
     }
   }
 
@@ -128,7 +128,7 @@ export class Passes {
     const hasShownEnough = basic.isWhole || basic.states > STATES_BEFORE_LONG_PASS;
     const isDue =
       this.#all.surprises === Number.POSITIVE_INFINITY ? hasShownEnough : this.#running.size === 0;
-    return isDue && this.#small.coverage.hasPendingDelay;
+    return isDue && this.#model.coverage.hasPendingDelay;
   }
 
   #addTrack(track: Track): void {
@@ -140,7 +140,7 @@ export class Passes {
   #startNext(track: Track, results: SearchResult[]): void {
     const { value: space } = track.next(results.at(-1)!);
     if (!space) return;
-    const search = new Search(this.#small, space, this.#options);
+    const search = new Search(this.#model, space, this.#options);
     results.push(search.result);
     this.#running.add({ track, results, search, statesMax: space.statesMax ?? Number.POSITIVE_INFINITY });
   }
@@ -148,7 +148,7 @@ export class Passes {
   *#basicFirst(all?: Space): Track {
     const basic = this.#basic;
     // Retransmissions multiply the states, so a first pass without timers finds the bugs that need more surprises.
-    if (this.#small.protocol.own !== undefined && basic.timers > 0)
+    if (this.#model.protocol.user !== undefined && basic.timers > 0)
       yield { ...basic, timers: 0, statesMax: FIRST_PASS_STATES_MAX };
     const { isWhole } = yield basic;
     if (isWhole && all !== undefined) yield all;

@@ -1,10 +1,10 @@
 import { types } from 'node:util';
-import { BadProtocolError } from '../../simulation/own-protocol/mistakes.ts';
+import { BadProtocolError } from '../../simulation/user-protocol/mistakes.ts';
 import { Violation } from '../../simulation/violation.ts';
+import type { ClusterModel } from '../cluster-model.ts';
 import { EventSteps } from '../event-steps.ts';
 import { Deadlock } from '../liveness/goals.ts';
-import type { PossibleFaults } from '../small-protocol.ts';
-import type { SmallWorld } from '../small-world.ts';
+import type { PossibleFaults } from '../protocol-model.ts';
 import { type EventAtNode, nodeOfEvent, type WorldEvent } from '../world-events.ts';
 import type { WorldState } from '../world-state.ts';
 import { type LeftOut, Limits, type Space } from './bounds.ts';
@@ -89,7 +89,7 @@ const WORK = { basic: 2000, other: 700, perNodeStep: 100 };
  */
 export class Search {
   readonly result: SearchResult;
-  readonly #small: SmallWorld;
+  readonly #model: ClusterModel;
   readonly #packed: PackedStates;
   readonly #limits: Limits;
   readonly #choices: Choices;
@@ -104,7 +104,7 @@ export class Search {
   readonly #slices: AsyncGenerator<void>;
   #workMax = 0;
 
-  constructor(small: SmallWorld, space: Space, { faults, reduces }: SearchOptions) {
+  constructor(model: ClusterModel, space: Space, { faults, reduces }: SearchOptions) {
     const limits = new Limits(space);
     this.result = {
       space,
@@ -115,11 +115,11 @@ export class Search {
       leftOut: limits.leftOut,
       isWhole: false,
     };
-    this.#small = small;
-    this.#packed = new PackedStates(small.nodes, small.world.clients);
+    this.#model = model;
+    this.#packed = new PackedStates(model.nodes, model.world.clients);
     this.#limits = limits;
-    this.#choices = new Choices(small, limits, faults);
-    this.#variations = space.isBasic ? undefined : new Variations(limits, faults, small.frames);
+    this.#choices = new Choices(model, limits, faults);
+    this.#variations = space.isBasic ? undefined : new Variations(limits, faults, model.frames);
     this.#reduces = reduces && space.isBasic && space.surprises === undefined;
     this.#slices = this.#run();
   }
@@ -131,12 +131,12 @@ export class Search {
   }
 
   get #work(): number {
-    return this.result.events + WORK.perNodeStep * this.#small.nodes.steps;
+    return this.result.events + WORK.perNodeStep * this.#model.nodes.steps;
   }
 
   async *#run(): AsyncGenerator<void> {
     const { result } = this;
-    const { start } = this.#small;
+    const { start } = this.#model;
     if (!this.#isWithinConstraint(start))
       throw new BadProtocolError(
         'the constraint is false in the initial state, so nothing would be checked. Correct it, and check the names of its fields',
@@ -159,7 +159,7 @@ export class Search {
   /** Explores the events that cost `weight` surprises. For 0, `visits` grows during the iteration. */
   async *#explore(visits: readonly Visit[], weight: 0 | 1 | 2): AsyncGenerator<void> {
     const { result } = this;
-    const { world, nodes } = this.#small;
+    const { world, nodes } = this.#model;
     for (const visit of visits) {
       const expansion = this.#expand(visit, weight);
       // The array grows during the iteration.
@@ -177,7 +177,7 @@ export class Search {
   }
 
   #expand(visit: Visit, weight: 0 | 1 | 2): Expansion {
-    const state = this.#packed.unpack(visit.state, this.#small.names.length);
+    const state = this.#packed.unpack(visit.state, this.#model.names.length);
     return {
       visit,
       state,
@@ -189,7 +189,7 @@ export class Search {
   }
 
   #slotOf(event: WorldEvent): number {
-    return this.#reduces ? slotOf(event, this.#small.names.length) : 0;
+    return this.#reduces ? slotOf(event, this.#model.names.length) : 0;
   }
 
   #isAwake({ visit, asleep }: Expansion, event: WorldEvent): boolean {
@@ -219,25 +219,25 @@ export class Search {
     const slot = this.#slotOf(event);
     // Events that clients can observe are not independent.
     const isIndependent = slot !== 0 && reached.clients === state.clients;
-    const sleep = isIndependent ? expansion.asleep & ~dependentOn(event, this.#small.names.length) : 0;
+    const sleep = isIndependent ? expansion.asleep & ~dependentOn(event, this.#model.names.length) : 0;
     this.#admit({ state: this.#packed.pack(reached), trail, sleep, only: undefined });
     expansion.asleep |= slot;
   }
 
   #isWithinConstraint(state: WorldState): boolean {
-    return this.#small.checks?.isWithinConstraint(state) ?? true;
+    return this.#model.checks?.isWithinConstraint(state) ?? true;
   }
 
   #eventsOf(state: WorldState, weight: 0 | 1 | 2, isFirst: boolean): WorldEvent[] {
     const events = weight === 0 ? this.#choices.course(state) : this.#choices.surprises(state, weight);
     if (weight === 0) events.push(...this.#choices.checks(state, this.result.deadlock === undefined));
-    if (isFirst && weight !== 1 && this.#small.isFresh && this.#variations) events.push({ kind: 'start' });
+    if (isFirst && weight !== 1 && this.#model.isFresh && this.#variations) events.push({ kind: 'start' });
     return events;
   }
 
   /** Records a finding. A deadlock ends the search only if the protocol claims to have none. */
   #noteFinding(finding: Finding): void {
-    const isNote = finding.violation instanceof Deadlock && !this.#small.protocol.own?.deadlockFree;
+    const isNote = finding.violation instanceof Deadlock && !this.#model.protocol.user?.deadlockFree;
     this.result[isNote ? 'deadlock' : 'found'] ??= finding;
   }
 

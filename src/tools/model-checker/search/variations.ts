@@ -3,7 +3,7 @@ import type { Frames } from '../frames.ts';
 import { otherDraws } from '../nodes/draws.ts';
 import type { CrashPoint } from '../nodes/node-events.ts';
 import type { Step } from '../nodes/node-states.ts';
-import type { PossibleFaults } from '../small-protocol.ts';
+import type { PossibleFaults } from '../protocol-model.ts';
 import { isInterrupted, type Variation, type WorldEvent } from '../world-events.ts';
 import { boundOfPause, type WorldState } from '../world-state.ts';
 import type { Limits } from './bounds.ts';

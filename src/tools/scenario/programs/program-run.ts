@@ -6,7 +6,7 @@ import { startProgramOn } from '../../../cluster/create-on-hosts.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TimeoutError } from '../../../errors.ts';
 import { withinTime } from '../../../support/time-limit.ts';
-import { loadDefinedProtocol, programOf } from '../../simulation/own-protocol/load-protocol.ts';
+import { loadDefinedProtocol, programOf } from '../../simulation/user-protocol/load-protocol.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import { clusterOptionsIn, eventsIn } from '../open-cluster.ts';
 import { clockOf, sleepIn } from '../script-clock.ts';

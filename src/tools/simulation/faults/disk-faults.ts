@@ -13,7 +13,7 @@ export const slowDisk: Fault = {
   unit: 'ms',
   strengthMax: 30,
   probability: 0.4,
-  strikes: (ms) => [
+  injections: (ms) => [
     [
       1,
       async (injector) => {
@@ -30,7 +30,7 @@ export const amnesia: Fault = {
   unit: OFTEN,
   strengthMax: 2,
   probability: 0.15,
-  strikes: (weight) => [[weight, (injector) => injector.loseFiles(injector.randomNode())]],
+  injections: (weight) => [[weight, (injector) => injector.loseFiles(injector.randomNode())]],
 };
 
 export const repeatedAmnesia: Fault = {
@@ -38,7 +38,7 @@ export const repeatedAmnesia: Fault = {
   unit: OFTEN,
   strengthMax: 6,
   probability: 0.1,
-  strikes: (weight) => [
+  injections: (weight) => [
     [weight, (injector) => injector.loseFilesAgain()],
     [weight, (injector) => injector.interruptRecovery()],
   ],
@@ -49,7 +49,7 @@ export const torn: Fault = {
   unit: OFTEN,
   strengthMax: 2,
   probability: 0.15,
-  strikes: (weight) => [[weight, (injector) => injector.tearWrite(injector.randomNode())]],
+  injections: (weight) => [[weight, (injector) => injector.tearWrite(injector.randomNode())]],
 };
 
 export const rot: Fault = {
@@ -57,7 +57,7 @@ export const rot: Fault = {
   unit: OFTEN,
   strengthMax: 2,
   probability: 0.15,
-  strikes: (weight) => [[weight, async (injector) => injector.corrupt(injector.randomNode())]],
+  injections: (weight) => [[weight, async (injector) => injector.corrupt(injector.randomNode())]],
 };
 
 export const volatile: Fault = {

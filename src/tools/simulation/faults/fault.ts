@@ -43,10 +43,10 @@ export interface Injector {
 }
 
 /** A function that injects one occurrence of a fault. */
-export type Strike = (injector: Injector) => Promise<void>;
+export type Injection = (injector: Injector) => Promise<void>;
 
 /** Fault injections to choose from. Each is drawn with a probability proportional to its weight. */
-export type WeightedStrikes = readonly (readonly [weight: number, strike: Strike])[];
+export type WeightedInjections = readonly (readonly [weight: number, inject: Injection])[];
 
 /** The ways in which a round of a short run can change the world. Several faults may provide the same move. */
 export type MoveName =
@@ -70,9 +70,9 @@ export interface Fault {
   /** Returns the host options for a fault that lasts for the whole experiment. */
   world?(strength: number, random: Random): WorldChanges;
   /** Returns the actions that inject the fault at random times, and the actions that heal it. */
-  strikes?(strength: number): WeightedStrikes;
+  injections?(strength: number): WeightedInjections;
   /** Returns further actions, by name, which only the rounds of a short run use. */
-  moves?(strength: number): Readonly<Partial<Record<MoveName, Strike>>>;
+  moves?(strength: number): Readonly<Partial<Record<MoveName, Injection>>>;
 }
 
 /** The unit of a strength that is used as the weight of the fault's injections. */

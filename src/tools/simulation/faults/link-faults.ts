@@ -7,7 +7,7 @@ export const cut: Fault = {
   unit: OFTEN,
   strengthMax: 2,
   probability: 0.6,
-  strikes: (weight) => [
+  injections: (weight) => [
     [weight, cutPair],
     [weight, cutOneWay],
     [weight, healLinks],
@@ -20,7 +20,7 @@ export const clientCut: Fault = {
   unit: OFTEN,
   strengthMax: 2,
   probability: 0.4,
-  strikes: (weight) => [
+  injections: (weight) => [
     [weight, cutFromClients],
     [weight, healLinks],
   ],
@@ -31,7 +31,7 @@ export const disconnect: Fault = {
   unit: 'ms',
   strengthMax: 500,
   probability: 0.4,
-  strikes: (ms) => [
+  injections: (ms) => [
     [2, async (injector) => injector.disconnect(injector.randomNode(), injector.random.next() * ms)],
   ],
 };
@@ -44,7 +44,7 @@ export const bandwidth: Fault = {
   unit: 'ms per kB',
   strengthMax: 200,
   probability: 0.25,
-  strikes: (msPerKb) => [
+  injections: (msPerKb) => [
     [1.5, (injector) => throttleNode(injector, 1000 / msPerKb)],
     [0.5, healLinks],
   ],
@@ -105,7 +105,7 @@ export const partition: Fault = {
   unit: OFTEN,
   strengthMax: 3,
   probability: 0.6,
-  strikes: (weight) => [
+  injections: (weight) => [
     [weight, partitionNodes],
     [weight / 2, healLinks],
   ],

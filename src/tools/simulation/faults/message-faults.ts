@@ -18,7 +18,7 @@ function networkFault(
     unit,
     strengthMax,
     probability: 0.6,
-    strikes: (strength) => [
+    injections: (strength) => [
       [
         0.5,
         async ({ host, random }) => {
@@ -77,7 +77,7 @@ export const late: Fault = {
   unit: 'ms',
   strengthMax: 2000,
   probability: 0.4,
-  strikes: (ms) => [
+  injections: (ms) => [
     [1, (injector) => delayOne(injector, injector.randomNode(), ms)],
     [0.5, (injector) => delayOne(injector, CLIENTS, ms)],
     // Has no effect on its own, but makes `duplication` and `reordering` more severe.

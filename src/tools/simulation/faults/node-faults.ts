@@ -5,7 +5,7 @@ export const crash: Fault = {
   unit: OFTEN,
   strengthMax: 3,
   probability: 0.8,
-  strikes: (weight) => [
+  injections: (weight) => [
     [2 * weight, crashOne],
     [weight / 2, crashAll],
     [weight, crashAndRestartOne],
@@ -20,7 +20,7 @@ export const midTurn: Fault = {
   unit: 'turns before the crash',
   strengthMax: 8,
   probability: 0.5,
-  strikes: (turns) => [
+  injections: (turns) => [
     [2, async (injector) => injector.crashInTurn(injector.randomNode(), upTo(injector, turns))],
     [2, restartOne],
     [1, restartAll],
@@ -32,7 +32,7 @@ export const bomb: Fault = {
   unit: 'messages',
   strengthMax: 8,
   probability: 0.6,
-  strikes: (messages) => [
+  injections: (messages) => [
     [2, async (injector) => injector.crashAfter(injector.randomNode(), upTo(injector, messages))],
     [2, restartOne],
     [1, restartAll],
@@ -44,7 +44,7 @@ export const slowNode: Fault = {
   unit: 'ms per turn',
   strengthMax: 20,
   probability: 0.4,
-  strikes: (ms) => [
+  injections: (ms) => [
     [
       1,
       async (injector) => {
@@ -61,7 +61,7 @@ export const pause: Fault = {
   unit: 'ms',
   strengthMax: 400,
   probability: 0.4,
-  strikes: (ms) => [
+  injections: (ms) => [
     [1, async (injector) => injector.host.pause(injector.randomNode(), injector.random.next() * ms)],
   ],
 };

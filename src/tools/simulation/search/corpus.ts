@@ -116,12 +116,16 @@ export class Corpus {
 function prefixOf(schedule: WholeSchedule, endMs: number): WholeSchedule {
   const { recorded } = schedule;
   let atMs = 0;
-  const strikes = recorded.storm.strikes.filter(({ waitMs, isAtStart }) => {
+  const injections = recorded.storm.strikes.filter(({ waitMs, isAtStart }) => {
     atMs += waitMs;
     return isAtStart || atMs < endMs;
   });
   return {
     ...schedule,
-    recorded: { ...recorded, storm: { ...recorded.storm, strikes }, short: { ...recorded.short!, endMs } },
+    recorded: {
+      ...recorded,
+      storm: { ...recorded.storm, strikes: injections },
+      short: { ...recorded.short!, endMs },
+    },
   };
 }

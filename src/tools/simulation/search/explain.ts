@@ -19,9 +19,9 @@ export interface ExplainOptions extends SwarmSettings {
 /** A minimized failure. */
 export interface Explained {
   readonly message: string;
-  /** The number of fault injections after minimization. `strikesBefore` is the original number. */
-  readonly strikes: number;
-  readonly strikesBefore: number;
+  /** The number of fault injections after minimization. `injectionsBefore` is the original number. */
+  readonly injections: number;
+  readonly injectionsBefore: number;
   /** Whether the failure came only in the restarts that end every experiment, or after them. */
   readonly isAfterRestarts: boolean;
   /** A summary of the events that led to the failure. */
@@ -50,8 +50,8 @@ export async function explain(failing: Failing, options: ExplainOptions): Promis
   const { records } = readTrace(file, readFileSync(file, 'utf8'));
   return {
     message: outcome.violated ? outcome.message : shortest.failure.message,
-    strikes: schedule.recorded.storm.strikes.length,
-    strikesBefore: failing.schedule.recorded.storm.strikes.length,
+    injections: schedule.recorded.storm.strikes.length,
+    injectionsBefore: failing.schedule.recorded.storm.strikes.length,
     isAfterRestarts: records.some((record) => record.event === 'strike' && record.fault === 'restart'),
     lines: summarize(records, protocol.steps, shortest.failure),
   };

@@ -1,5 +1,5 @@
 import { threadFile } from '../../../../actors/platform/worker-threads.ts';
-import { STORM_MS } from '../experiment.ts';
+import { FAULT_PHASE_MS } from '../experiment.ts';
 import type { FaultName } from '../faults/index.ts';
 import { loadProtocol } from '../load-protocol.ts';
 import { throwMistake } from '../swarm/examine.ts';
@@ -59,9 +59,9 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<GuidedSw
   } = options;
   const { hasShortRuns, faults: possible } = await loadProtocol(settings.protocol);
   const signal = endingSignal(given, untilMs);
-  const stormMs = STORM_MS;
+  const faultPhaseMs = FAULT_PHASE_MS;
   const fitting = kept.filter((run) => fits(run, settings, possible));
-  const search = new Search({ seed, stormMs, hasShortRuns, kept: fitting });
+  const search = new Search({ seed, faultPhaseMs, hasShortRuns, kept: fitting });
   let passed = 0;
   const pool = simulationThreads(threadFile('search-thread', import.meta.url));
   try {
@@ -69,7 +69,7 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<GuidedSw
       search,
       window: WINDOW,
       examine: async (schedule) => {
-        const task: ScheduleTask = { ...settings, stormMs, schedule };
+        const task: ScheduleTask = { ...settings, faultPhaseMs, schedule };
         const examined: Examined = await pool.run(task, { signal });
         throwMistake(examined.failure);
         return examined;

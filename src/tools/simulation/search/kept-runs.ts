@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { renameWithRetry } from '../../../../actors/storage/folder/files.ts';
 import { BadOptionError } from '../../../errors.ts';
-import type { RecordedStrike } from '../../../traces/experiment-record.ts';
+import type { RecordedInjection } from '../../../traces/experiment-record.ts';
 import type { WholeSchedule } from './schedule.ts';
 
 /** The first line of a file of saved runs. Each following line is one run. */
@@ -75,8 +75,8 @@ function isSchedule(value: unknown): value is WholeSchedule {
   );
 }
 
-function isInjection(value: unknown): value is RecordedStrike {
-  const { fault, kind, waitMs, steps, draws } = (value ?? {}) as Partial<RecordedStrike>;
+function isInjection(value: unknown): value is RecordedInjection {
+  const { fault, kind, waitMs, steps, draws } = (value ?? {}) as Partial<RecordedInjection>;
   const isTimed = [kind, waitMs, steps].every((number) => typeof number === 'number');
   return typeof fault === 'string' && isTimed && Array.isArray(draws);
 }

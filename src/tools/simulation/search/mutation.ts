@@ -1,6 +1,6 @@
 import type { Random } from '../../../../actors/core/world.ts';
-import type { RecordedStrike } from '../../../traces/experiment-record.ts';
-import { stormMsWith } from '../draw.ts';
+import type { RecordedInjection } from '../../../traces/experiment-record.ts';
+import { faultPhaseMsWith } from '../draw.ts';
 import type { RecordedExperiment } from '../experiment.ts';
 import type { FaultName, Strengths } from '../faults/index.ts';
 import { pick } from '../pick.ts';
@@ -13,9 +13,9 @@ const SEED_MAX = 2 ** 31 - 1;
 /** The faults that last for the whole experiment and have no individual injections. */
 const LASTING: readonly FaultName[] = ['half-flush', 'drift', 'volatile', 'echo'];
 
-type Injections = RecordedStrike[];
+type Injections = RecordedInjection[];
 /** Mutates fault injections in place. `others` are the injections of another schedule. */
-type Change = (injections: Injections, others: readonly RecordedStrike[], random: Random) => void;
+type Change = (injections: Injections, others: readonly RecordedInjection[], random: Random) => void;
 
 const CHANGES: readonly Change[] = [
   /** Moves an injection and all following injections to an earlier or later time. */
@@ -68,13 +68,13 @@ const CHANGES: readonly Change[] = [
 
 /**
  * Returns a copy of `parent` with a few random mutations, some of which use fault injections from `other`.
- * All injections occur within `stormMs`.
+ * All injections occur within `faultPhaseMs`.
  */
 export function mutate(
   parent: WholeSchedule,
   other: WholeSchedule,
   random: Random,
-  stormMs: number,
+  faultPhaseMs: number,
 ): WholeSchedule {
   const { storm } = parent.recorded;
   const injections = [...storm.strikes];
@@ -82,7 +82,7 @@ export function mutate(
     const change = pick(random, CHANGES);
     change(injections, other.recorded.storm.strikes, random);
   }
-  const kept = within(injections, stormMsWith(stormMs, parent.recorded.faults));
+  const kept = within(injections, faultPhaseMsWith(faultPhaseMs, parent.recorded.faults));
   const { worldSeed } = parent.recorded;
   const drawn = random.next() < 0.3 ? random.integer(1, SEED_MAX) : worldSeed;
   const recorded: RecordedExperiment = {
@@ -101,7 +101,7 @@ export function mutate(
 }
 
 /** Returns the parent's faults, plus the faults of the other schedule whose injections were inserted. */
-function faultsOf(injections: readonly RecordedStrike[], own: Strengths, others: Strengths): Strengths {
+function faultsOf(injections: readonly RecordedInjection[], own: Strengths, others: Strengths): Strengths {
   const faults: Partial<Record<FaultName, number>> = { ...own };
   for (const { fault } of injections) {
     const name = fault as FaultName;
@@ -111,9 +111,9 @@ function faultsOf(injections: readonly RecordedStrike[], own: Strengths, others:
   return faults;
 }
 
-/** Returns the injections that occur within `stormMs`. */
-function within(injections: readonly RecordedStrike[], stormMs: number): RecordedStrike[] {
-  let leftMs = stormMs;
+/** Returns the injections that occur within `faultPhaseMs`. */
+function within(injections: readonly RecordedInjection[], faultPhaseMs: number): RecordedInjection[] {
+  let leftMs = faultPhaseMs;
   return injections.slice(0, INJECTIONS_MAX).filter(({ waitMs }) => {
     leftMs -= waitMs;
     return leftMs > 0;
@@ -123,13 +123,13 @@ function within(injections: readonly RecordedStrike[], stormMs: number): Recorde
 function replace(
   injections: Injections,
   random: Random,
-  change: (injection: RecordedStrike) => RecordedStrike,
+  change: (injection: RecordedInjection) => RecordedInjection,
 ): void {
   const at = randomIndex(injections, random);
   const injection = injections[at];
   if (injection !== undefined) injections[at] = change(injection);
 }
 
-function randomIndex(injections: readonly RecordedStrike[], random: Random): number {
+function randomIndex(injections: readonly RecordedInjection[], random: Random): number {
   return random.integer(0, Math.max(0, injections.length - 1));
 }

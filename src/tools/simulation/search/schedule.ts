@@ -46,7 +46,10 @@ export function completed(schedule: WholeSchedule): WholeSchedule {
 }
 
 /** The options shared by all runs of a search. */
-export type Common = Omit<ExperimentOptions, 'seed' | 'recorded' | 'rounds' | 'look' | 'onTurn' | 'trace'>;
+export type Common = Omit<
+  ExperimentOptions,
+  'seed' | 'recorded' | 'rounds' | 'onFinish' | 'onTurn' | 'trace'
+>;
 
 /** Runs a schedule, and collects the abstract states that it reaches. */
 export async function examineSchedule(common: Common, schedule: Schedule): Promise<Examined> {
@@ -66,7 +69,7 @@ export async function examineSchedule(common: Common, schedule: Schedule): Promi
         coverage ??= new Coverage(host, common.protocol.abstraction);
         coverage.noteTurn(node);
       },
-      look: (_system, drawn) => {
+      onFinish: (_system, drawn) => {
         complete = { seed, ...drawn };
       },
     });

@@ -4,7 +4,7 @@ import { type Examined, examineSchedule, type Schedule } from './schedule.ts';
 
 /** A task for a worker thread of a guided swarm, consisting of one run. */
 export interface ScheduleTask extends SwarmSettings {
-  readonly stormMs: number;
+  readonly faultPhaseMs: number;
   readonly schedule: Schedule;
 }
 

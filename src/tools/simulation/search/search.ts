@@ -7,7 +7,7 @@ import { type Examined, isShort, type Schedule } from './schedule.ts';
 export interface SearchOptions {
   /** Determines which seeds are tried and how schedules are mutated. */
   readonly seed: number;
-  readonly stormMs: number;
+  readonly faultPhaseMs: number;
   /** Runs saved by an earlier search, which are executed first. */
   readonly kept?: readonly Schedule[];
   /** Whether the protocol allows short runs, which then get most of the time. Defaults to false. */
@@ -43,7 +43,7 @@ const SEED_MAX = 2 ** 31 - 1;
 export class Search {
   readonly corpus = new Corpus();
   readonly #random: Random;
-  readonly #stormMs: number;
+  readonly #faultPhaseMs: number;
   readonly #kept: Schedule[];
   readonly #hasShortRuns: boolean;
   readonly #efforts: Readonly<Record<'short' | 'long', Effort>> = {
@@ -51,10 +51,10 @@ export class Search {
     long: { started: 0, finished: 0, turns: 0 },
   };
 
-  constructor({ seed, stormMs, kept = [], hasShortRuns = false }: SearchOptions) {
+  constructor({ seed, faultPhaseMs, kept = [], hasShortRuns = false }: SearchOptions) {
     this.#hasShortRuns = hasShortRuns;
     this.#random = derivedRandom(seed, 'search');
-    this.#stormMs = stormMs;
+    this.#faultPhaseMs = faultPhaseMs;
     this.#kept = [...kept];
   }
 
@@ -81,7 +81,7 @@ export class Search {
     const parent = isFresh ? undefined : this.corpus.choose(random);
     const other = parent && this.corpus.choose(random);
     if (parent === undefined || other === undefined) return { seed: random.integer(1, SEED_MAX) };
-    return mutate(parent, other, random, this.#stormMs);
+    return mutate(parent, other, random, this.#faultPhaseMs);
   }
 
   /** Records the result of a run. */

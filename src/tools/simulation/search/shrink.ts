@@ -1,5 +1,5 @@
 import { minimize } from '../../../support/delta-debugging.ts';
-import type { RecordedStrike } from '../../../traces/experiment-record.ts';
+import type { RecordedInjection } from '../../../traces/experiment-record.ts';
 import type { FaultName } from '../faults/index.ts';
 import type { Failure } from '../swarm/examine.ts';
 import { completed, type Examined, isShort, type Schedule, type WholeSchedule } from './schedule.ts';
@@ -57,9 +57,9 @@ export async function shrink(
     });
   } else if (storm.calm === undefined) await stillFails(completed(failing.schedule).recorded);
   await minimize(smallest.schedule.recorded.storm.strikes, async (current, first, count) => {
-    const strikes = without(current, first, count);
-    const fails = await stillFails({ storm: { ...smallest.schedule.recorded.storm, strikes } });
-    return fails ? strikes : undefined;
+    const injections = without(current, first, count);
+    const fails = await stillFails({ storm: { ...smallest.schedule.recorded.storm, strikes: injections } });
+    return fails ? injections : undefined;
   });
   for (const name of Object.keys(faults) as FaultName[]) {
     const { [name]: _removed, ...others } = smallest.schedule.recorded.faults;
@@ -69,12 +69,16 @@ export async function shrink(
 }
 
 /** Removes a range of injections. The following injections keep their times. */
-function without(strikes: readonly RecordedStrike[], first: number, count: number): RecordedStrike[] {
-  const waitMs = durationOf(strikes.slice(first, first + count));
-  const rest = strikes.slice(first + count);
+function without(
+  injections: readonly RecordedInjection[],
+  first: number,
+  count: number,
+): RecordedInjection[] {
+  const waitMs = durationOf(injections.slice(first, first + count));
+  const rest = injections.slice(first + count);
   const [next] = rest;
   if (next !== undefined) rest[0] = { ...next, waitMs: next.waitMs + waitMs };
-  return [...strikes.slice(0, first), ...rest];
+  return [...injections.slice(0, first), ...rest];
 }
 
 /** Removes a range of injections from a short run, together with the rounds that they begin. */
@@ -91,8 +95,8 @@ function withoutRounds(recorded: Recorded, first: number, count: number): Record
   };
 }
 
-function durationOf(strikes: readonly RecordedStrike[]): number {
-  return strikes.reduce((sum, { waitMs }) => sum + waitMs, 0);
+function durationOf(injections: readonly RecordedInjection[]): number {
+  return injections.reduce((sum, { waitMs }) => sum + waitMs, 0);
 }
 
 /**

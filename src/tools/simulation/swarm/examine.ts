@@ -2,8 +2,8 @@ import { isError } from '../../../../actors/support/realms.ts';
 import type { ExperimentRecord } from '../../../traces/experiment-record.ts';
 import { describeEvent } from '../../../traces/show-record.ts';
 import { type ExperimentOptions, type ExperimentResult, experiment } from '../experiment.ts';
-import { BadProtocolError, isMistake } from '../own-protocol/mistakes.ts';
-import { unseededCallIn } from '../own-protocol/unseeded.ts';
+import { BadProtocolError, isMistake } from '../user-protocol/mistakes.ts';
+import { unseededCallIn } from '../user-protocol/unseeded.ts';
 import { Violation } from '../violation.ts';
 
 /** The result of running one seed. */

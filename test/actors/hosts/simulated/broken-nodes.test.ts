@@ -202,10 +202,10 @@ describe('SimulatedHost controls', () => {
     expect(pongsOf('a', all.trace).some((record) => 'to' in record && record.to === 'b')).to.equal(true);
   });
 
-  it('reports starts and crashes to onLife', async () => {
+  it('reports starts and crashes to onIncarnation', async () => {
     const observed: unknown[] = [];
     const all = pingHost({
-      onLife: ({ event, node }, error) => observed.push([event, node, error]),
+      onIncarnation: ({ event, node }, error) => observed.push([event, node, error]),
       ping: { broken: 'b' },
     });
     await using host = all.host;

@@ -68,7 +68,7 @@ export async function ask({ host, received }: ReturnType<typeof pingHost>, node:
   return received.at(-1)!.message as Answer;
 }
 
-export const STORM = {
+export const FAULTY_NETWORK = {
   latencyMsMin: 0.1,
   latencyMsMax: 20,
   lossProbability: 0.1,
@@ -78,8 +78,12 @@ export const STORM = {
 };
 
 /** Runs a simulation with every kind of fault, and returns the hash of its trace. */
-export async function stormHash(seed: number): Promise<string> {
-  const all = pingHost({ seed, network: STORM, disk: { flushMsMax: 30, keptUnflushedProbability: 0.5 } });
+export async function faultyRunHash(seed: number): Promise<string> {
+  const all = pingHost({
+    seed,
+    network: FAULTY_NETWORK,
+    disk: { flushMsMax: 30, keptUnflushedProbability: 0.5 },
+  });
   await using host = all.host;
   await host.start(all.nodes);
   await host.run(2000);

@@ -11,7 +11,7 @@ import {
 import { BadOptionError, NodeDiedError, RoleFailedError } from '../../../../actors/support/errors.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
-import { ask, pingHost, stormHash } from './ping-host.ts';
+import { ask, faultyRunHash, pingHost } from './ping-host.ts';
 
 function frames<Kind extends 'send' | 'deliver' | 'drop' | 'duplicate' | 'reorder'>(
   trace: readonly TraceRecord[],
@@ -28,15 +28,15 @@ const count = (trace: readonly TraceRecord[], event: TraceRecord['event']) =>
 describe('SimulatedHost', () => {
   describe('determinism', () => {
     it('produces a byte-identical trace for the same seed, and a different trace for another seed', async () => {
-      const first = await stormHash(42);
-      expect(await stormHash(42)).to.equal(first);
-      expect(await stormHash(43)).not.to.equal(first);
+      const first = await faultyRunHash(42);
+      expect(await faultyRunHash(42)).to.equal(first);
+      expect(await faultyRunHash(43)).not.to.equal(first);
     });
 
     it('produces the same trace for the same seed in another process', async () => {
-      const script = nodeArguments(moduleBeside('./print-storm-hash', import.meta.url));
+      const script = nodeArguments(moduleBeside('./print-faulty-run-hash', import.meta.url));
       const { stdout } = await promisify(execFile)(process.execPath, [...script, '42']);
-      expect(stdout.trim()).to.equal(await stormHash(42));
+      expect(stdout.trim()).to.equal(await faultyRunHash(42));
     });
 
     it('gives each incarnation of each node its own random stream', async () => {

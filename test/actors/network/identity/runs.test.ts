@@ -6,7 +6,7 @@ import {
   type History,
   lossOf,
   markOf,
-  nextLife,
+  nextIncarnationId,
   reaches,
   withNextRun,
 } from '../../../../actors/network/identity/runs.ts';
@@ -36,7 +36,7 @@ describe("detecting an older copy from a node's runs", () => {
     expect(reaches(second, 120, markOf(second, 121))).to.equal(false);
   });
 
-  it('ignores marks from other lives after the node rejoins without its journal, whatever their run numbers', () => {
+  it('ignores marks from other incarnations after the node rejoins without its journal, whatever their run numbers', () => {
     for (const earlier of [first, second, rejoined(55)])
       expect(reaches(rejoined(44), 0, markOf(earlier, 150))).to.equal(true);
     expect(reaches(rejoined(44), 0, markOf(rejoined(44), 150))).to.equal(false);
@@ -49,9 +49,9 @@ describe("detecting an older copy from a node's runs", () => {
     expect(lossOf('id', rejoined(55), 1, evidence)).to.equal(undefined);
   });
 
-  it('gives a new life a higher id than the earlier ones, unless that is no safe integer', () => {
-    expect(nextLife([55, 44], 7)).to.equal(62);
-    expect(nextLife([Number.MAX_SAFE_INTEGER], 7)).to.equal(7);
+  it('gives a new incarnation a higher id than the earlier ones, unless that is no safe integer', () => {
+    expect(nextIncarnationId([55, 44], 7)).to.equal(62);
+    expect(nextIncarnationId([Number.MAX_SAFE_INTEGER], 7)).to.equal(7);
   });
 
   it('detects a first start of a node that has had another id, until the node has rejoined', () => {

@@ -25,8 +25,8 @@ interface Expectation {
   /** The voters that have been wiped, and are not known to be repaired. */
   readonly wiped: Set<string>;
   readonly acknowledged: Set<string>;
-  /** The lives in which each node has completed a repair. */
-  readonly lives: Map<string, Set<number>>;
+  /** The incarnations in which each node has completed a repair. */
+  readonly incarnations: Map<string, Set<number>>;
 }
 
 /**
@@ -40,7 +40,7 @@ class OutageOperator {
   readonly log: Logbook;
   readonly #site: SimulatedSite;
   readonly #random: Random;
-  #expected: Expectation = { voters: {}, wiped: new Set(), acknowledged: new Set(), lives: new Map() };
+  #expected: Expectation = { voters: {}, wiped: new Set(), acknowledged: new Set(), incarnations: new Map() };
   #copy: { readonly expected: Expectation; readonly folders: ReadonlyMap<string, Folder> } | undefined;
   /** The voters that the operator has started, in that order, and has not stopped since. */
   #running: string[] = [];
@@ -228,7 +228,7 @@ class OutageOperator {
     for (const node of this.#running) {
       await log.eventually('an intact majority repairs a node', () => this.#canVote(node));
       this.#expected.wiped.delete(node);
-      this.#expectEarlierLivesEnded(node);
+      this.#expectEarlierIncarnationsEnded(node);
     }
     if (this.#site.protocol !== 'raft') return;
     const successor = Number(this.#pick(this.#running));
@@ -237,15 +237,15 @@ class OutageOperator {
     );
   }
 
-  /** The peers would take a copy of the node's folder for intact if it came from a life that the node does not name. */
-  #expectEarlierLivesEnded(node: string): void {
-    const { voters, lives } = this.#expected;
+  /** The peers would take a copy of the node's folder for intact if it came from an incarnation that the node does not name. */
+  #expectEarlierIncarnationsEnded(node: string): void {
+    const { voters, incarnations } = this.#expected;
     const { life, endedLives } = this.#site.recordOf(voters[node]!)!;
     if (life === undefined) return;
-    const all = (lives.get(node) ?? new Set<number>()).add(life);
-    lives.set(node, all);
+    const all = (incarnations.get(node) ?? new Set<number>()).add(life);
+    incarnations.set(node, all);
     if ([...all].some((one) => one !== life && !endedLives?.[node]?.includes(one)))
-      throw this.log.violation('a repaired node names its earlier lives', `node ${node}`);
+      throw this.log.violation('a repaired node names its earlier incarnations', `node ${node}`);
   }
 
   async #canVote(node: string): Promise<boolean> {

@@ -89,9 +89,9 @@ describe('the eventual replica, serving clients', () => {
     expect(clientResponses(driver.write(put('l'), { attachment: 'b', number: 2 }))).to.deep.equal([
       { type: 'writeGap', attachment: driver.attachmentOf('b'), expected: 1 },
     ]);
-    const unknownAttachment = { ...writeOf(driver, 'l'), attachment: 'another life' };
+    const unknownAttachment = { ...writeOf(driver, 'l'), attachment: 'another incarnation' };
     expect(clientResponses(driver.receive(unknownAttachment, CLIENT))).to.deep.equal([
-      { type: 'unattached', attachment: 'another life', number: 1 },
+      { type: 'unattached', attachment: 'another incarnation', number: 1 },
     ]);
     driver.receive({ type: 'detach', attachment: driver.attachmentOf('a') }, CLIENT);
     for (const number of [1, 2]) {

@@ -6,7 +6,11 @@ import type { AcceptorInput } from '../../../../machines/paxos/acceptor/acceptor
 import { loadAcceptorRecords } from '../../../../machines/paxos/acceptor/acceptor-records.ts';
 import { FIRST_PAGE } from '../../../../machines/paxos/acceptor/pvalue-pages.ts';
 import { type Ballot, LOWEST_BALLOT, type Slot } from '../../../../machines/paxos/ballot.ts';
-import type { CompareLives, Lives, Recollection } from '../../../../machines/paxos/messages.ts';
+import type {
+  CompareIncarnations,
+  IncarnationsReport,
+  Recollection,
+} from '../../../../machines/paxos/messages.ts';
 import { early, persisted, RoleDriver, receivers, sent } from '../../role-driver.ts';
 import { ballot, NODES, pvalue, settings } from '../values.ts';
 
@@ -55,8 +59,8 @@ function acceptorOn({
     role,
     journal,
     receive,
-    knownLife: (node: string, life: number, of = nonce) =>
-      receive({ type: 'knownLife', nonce: of, life }, `${node}/acceptor`),
+    knownIncarnation: (node: string, incarnation: number, of = nonce) =>
+      receive({ type: 'knownIncarnation', nonce: of, incarnation }, `${node}/acceptor`),
     recollection: (node: string, fields: Partial<Omit<Recollection, 'type'>> = {}) =>
       receive(
         {
@@ -85,7 +89,7 @@ function acceptorOn({
 function recollecting(setting: Setting = {}) {
   const driver = acceptorOn({ hasLostJournal: true, ...setting });
   const others = (setting.nodes ?? NODES).filter((node) => node !== 'a');
-  for (const node of others) driver.knownLife(node, 0);
+  for (const node of others) driver.knownIncarnation(node, 0);
   expect(driver.role.is('lostJournal.recollecting')).to.equal(true);
   return driver;
 }
@@ -104,8 +108,8 @@ describe('an acceptor that has lost its journal', () => {
     const { role, records } = acceptorOn({ hasLostJournal: true });
     expect(records().hasLostJournal).to.equal(true);
     const asked = [
-      ['b/acceptor', { type: 'askLife', nonce: NONCE }],
-      ['c/acceptor', { type: 'askLife', nonce: NONCE }],
+      ['b/acceptor', { type: 'askIncarnation', nonce: NONCE }],
+      ['c/acceptor', { type: 'askIncarnation', nonce: NONCE }],
     ];
     expect(sent(role.started)).to.deep.equal(asked);
     expect(sent(role.pass(retryMs))).to.deep.equal(asked);
@@ -120,8 +124,8 @@ describe('an acceptor that has lost its journal', () => {
       expect(p2a(NEW, 1)).to.deep.equal([]);
       for (const message of [
         { type: 'readCheck', ballot: NEW, round: 1 },
-        { type: 'askLife', nonce: 9 },
-        { type: 'readmit', nonce: 9, life: 1 },
+        { type: 'askIncarnation', nonce: 9 },
+        { type: 'readmit', nonce: 9, incarnation: 1 },
       ]) {
         expect(receive(message, 'b/acceptor'), message.type).to.deep.equal([]);
       }
@@ -129,27 +133,28 @@ describe('an acceptor that has lost its journal', () => {
   });
 
   it('starts the incarnation after the latest one known to a majority that excludes itself', () => {
-    const { knownLife, role } = acceptorOn({ hasLostJournal: true, nodes: FIVE });
-    expect(receivers(knownLife('b', 2), 'readmit')).to.deep.equal([]);
-    knownLife('b', 2);
-    expect(receivers(knownLife('c', 0), 'readmit'), 'only two of the four others have replied').to.deep.equal(
-      [],
-    );
+    const { knownIncarnation, role } = acceptorOn({ hasLostJournal: true, nodes: FIVE });
+    expect(receivers(knownIncarnation('b', 2), 'readmit')).to.deep.equal([]);
+    knownIncarnation('b', 2);
     expect(
-      receivers(role.pass(retryMs), 'askLife'),
+      receivers(knownIncarnation('c', 0), 'readmit'),
+      'only two of the four others have replied',
+    ).to.deep.equal([]);
+    expect(
+      receivers(role.pass(retryMs), 'askIncarnation'),
       'retries the acceptors that have not replied',
     ).to.deep.equal(['d/acceptor', 'e/acceptor']);
-    expect(sent(knownLife('e', 1), 'readmit')).to.deep.equal(
+    expect(sent(knownIncarnation('e', 1), 'readmit')).to.deep.equal(
       ['b', 'c', 'd', 'e'].map((node) => [
         `${node}/acceptor`,
-        { type: 'readmit', cursor: FIRST_PAGE, nonce: NONCE, life: 3 },
+        { type: 'readmit', cursor: FIRST_PAGE, nonce: NONCE, incarnation: 3 },
       ]),
     );
   });
 
   it('ignores replies to the requests of a previous incarnation', () => {
-    const { knownLife, role } = acceptorOn({ hasLostJournal: true });
-    for (const node of ['b', 'c']) knownLife(node, 0, NONCE - 1);
+    const { knownIncarnation, role } = acceptorOn({ hasLostJournal: true });
+    for (const node of ['b', 'c']) knownIncarnation(node, 0, NONCE - 1);
     expect(role.is('lostJournal.beginning')).to.equal(true);
     const { recollection, role: later } = recollecting();
     for (const node of ['b', 'c']) recollection(node, { nonce: NONCE - 1 });
@@ -157,8 +162,8 @@ describe('an acceptor that has lost its journal', () => {
   });
 
   it('never recovers if the other acceptors are too few for a majority', () => {
-    const { knownLife, role } = acceptorOn({ hasLostJournal: true, nodes: ['a', 'b'] });
-    knownLife('b', 0);
+    const { knownIncarnation, role } = acceptorOn({ hasLostJournal: true, nodes: ['a', 'b'] });
+    knownIncarnation('b', 0);
     expect(role.is('lostJournal.beginning')).to.equal(true);
     expect(acceptorOn({ hasLostJournal: true, nodes: ['a'] }).role.is('lostJournal.beginning')).to.equal(
       true,
@@ -172,8 +177,8 @@ describe('an acceptor that has lost its journal', () => {
     confirmed(2);
     repaired(2);
     const accepted = [pvalue(NEW, 4, 4), pvalue(NEW, 5, 5)];
-    expect(records()).to.deep.include({ ballot: NEW, floor: 3, life: 1, hasLostJournal: false });
-    expect(sent(p1a(NEW))[0]![1]).to.deep.include({ ballot: NEW, floor: 3, life: 1 });
+    expect(records()).to.deep.include({ ballot: NEW, floor: 3, incarnation: 1, hasLostJournal: false });
+    expect(sent(p1a(NEW))[0]![1]).to.deep.include({ ballot: NEW, floor: 3, incarnation: 1 });
     expect(records().accepted.map(({ slot, ballot: number }) => [slot, number])).to.deep.equal(
       accepted.map(({ slot, ballot: number }) => [slot, number]),
     );
@@ -193,27 +198,30 @@ describe('an acceptor that has lost its journal', () => {
     // a's previous incarnation.
     const { recollection, role } = recollecting({ nodes: FIVE });
     recollection('d');
-    recollection('b', { lives: { a: 1, d: 1 } });
+    recollection('b', { incarnations: { a: 1, d: 1 } });
     expect(receivers(role.pass(retryMs), 'readmit')).to.deep.equal([
       'c/acceptor',
       'd/acceptor',
       'e/acceptor',
     ]);
-    recollection('c', { lives: { a: 1 } });
+    recollection('c', { incarnations: { a: 1 } });
     expect(role.is('lostJournal.recollecting'), 'only b and c count').to.equal(true);
-    recollection('d', { life: 1, lives: { a: 1 } });
+    recollection('d', { incarnation: 1, incarnations: { a: 1 } });
     expect(role.is('lostJournal.repairing')).to.equal(true);
   });
 
   it('learns the incarnations of other nodes, including those of its helpers', () => {
     const { recollection, confirmed, repaired, p2a, records } = recollecting({ nodes: FIVE });
-    recollection('b', { life: 2, lives: { a: 1 } });
-    recollection('c', { lives: { a: 1, d: 1 } });
-    recollection('e', { lives: { a: 1 } });
+    recollection('b', { incarnation: 2, incarnations: { a: 1 } });
+    recollection('c', { incarnations: { a: 1, d: 1 } });
+    recollection('e', { incarnations: { a: 1 } });
     confirmed(0);
     repaired(0);
-    expect(Object.fromEntries(records().lives)).to.deep.include({ b: 2, d: 1 });
-    expect(sent(p2a(NEW, 1), 'p2b')[0]![1]).to.deep.include({ life: 1, lives: { a: 1, b: 2, d: 1 } });
+    expect(Object.fromEntries(records().incarnations)).to.deep.include({ b: 2, d: 1 });
+    expect(sent(p2a(NEW, 1), 'p2b')[0]![1]).to.deep.include({
+      incarnation: 1,
+      incarnations: { a: 1, b: 2, d: 1 },
+    });
   });
 
   it('waits until the local replica has durably applied the last slot that a leader reports as decided', () => {
@@ -259,7 +267,7 @@ describe('an acceptor that has lost its journal', () => {
     const effects = repaired(1);
     expect(persisted(effects)).to.have.length(4);
     expect(sent(effects)).to.deep.equal([
-      ['a/leader', { type: 'recovered', ballot: NEW, floor: 1, life: 1 }],
+      ['a/leader', { type: 'recovered', ballot: NEW, floor: 1, incarnation: 1 }],
     ]);
     expect(early(effects)).to.deep.equal([]);
     expect(sent(p2a(OLD, 1))[0]![1], 'it keeps the recovered promise').to.deep.include({ ballot: NEW });
@@ -274,7 +282,7 @@ describe('an acceptor that has lost its journal', () => {
         hasLostJournal: isLost,
         nonce: 8,
       });
-      expect(receivers(next.role.started, 'askLife')).to.have.length(2);
+      expect(receivers(next.role.started, 'askIncarnation')).to.have.length(2);
       expect(next.p1a(NEW)).to.deep.equal([]);
       expect(next.records().hasLostJournal).to.equal(true);
     }
@@ -286,24 +294,24 @@ describe('an acceptor that has lost its journal', () => {
     repaired(0);
     const next = acceptorOn({ journal });
     expect(next.role.state).to.equal('promised');
-    expect(sent(next.p1a(NEW))[0]![1]).to.deep.include({ accepted: [pvalue(OLD, 1, 1)], life: 1 });
+    expect(sent(next.p1a(NEW))[0]![1]).to.deep.include({ accepted: [pvalue(OLD, 1, 1)], incarnation: 1 });
   });
 });
 
 describe('an acceptor that helps another to recover', () => {
   it('reports the latest incarnation of the sender that it knows', () => {
     const { receive } = acceptorOn();
-    const ask = () => sent(receive({ type: 'askLife', nonce: 3 }, 'b/acceptor'));
-    expect(ask()).to.deep.equal([['b/acceptor', { type: 'knownLife', nonce: 3, life: 0 }]]);
-    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 4 }, 'b/acceptor');
-    expect(ask()).to.deep.equal([['b/acceptor', { type: 'knownLife', nonce: 3, life: 4 }]]);
+    const ask = () => sent(receive({ type: 'askIncarnation', nonce: 3 }, 'b/acceptor'));
+    expect(ask()).to.deep.equal([['b/acceptor', { type: 'knownIncarnation', nonce: 3, incarnation: 0 }]]);
+    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, incarnation: 4 }, 'b/acceptor');
+    expect(ask()).to.deep.equal([['b/acceptor', { type: 'knownIncarnation', nonce: 3, incarnation: 4 }]]);
   });
 
   it("persists the sender's new incarnation before it sends its state", () => {
     const { receive, p2a, records } = acceptorOn();
     p2a(OLD, 1);
-    const effects = receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 1 }, 'b/acceptor');
-    expect([...records().lives]).to.deep.equal([['b', 1]]);
+    const effects = receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, incarnation: 1 }, 'b/acceptor');
+    expect([...records().incarnations]).to.deep.equal([['b', 1]]);
     expect(early(effects)).to.deep.equal([]);
     expect(sent(effects)).to.deep.equal([
       [
@@ -315,7 +323,7 @@ describe('an acceptor that helps another to recover', () => {
           ballot: OLD,
           accepted: [pvalue(OLD, 1, 1)],
           floor: 1,
-          lives: { b: 1 },
+          incarnations: { b: 1 },
         },
       ],
     ]);
@@ -323,8 +331,8 @@ describe('an acceptor that helps another to recover', () => {
 
   it('includes the new incarnation in every later p1b and p2b, including after a restart', () => {
     const { receive, p1a, p2a, journal } = acceptorOn();
-    expect(sent(p1a(OLD))[0]![1], 'before').to.not.have.property('lives');
-    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 2 }, 'b/acceptor');
+    expect(sent(p1a(OLD))[0]![1], 'before').to.not.have.property('incarnations');
+    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, incarnation: 2 }, 'b/acceptor');
     const next = acceptorOn({ journal });
     const answers = [
       sent(p1a(OLD), 'p1b'),
@@ -332,18 +340,19 @@ describe('an acceptor that helps another to recover', () => {
       sent(next.p1a(OLD), 'p1b'),
       sent(next.p2a(OLD, 2), 'p2b'),
     ];
-    for (const [[, answer] = []] of answers) expect(answer).to.deep.include({ lives: { b: 2 } });
+    for (const [[, answer] = []] of answers) expect(answer).to.deep.include({ incarnations: { b: 2 } });
   });
 
   it('never reverts to an earlier incarnation of the sender', () => {
     const { receive, records } = acceptorOn();
-    for (const life of [2, 1]) receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life }, 'b/acceptor');
-    expect([...records().lives]).to.deep.equal([['b', 2]]);
+    for (const incarnation of [2, 1])
+      receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, incarnation }, 'b/acceptor');
+    expect([...records().incarnations]).to.deep.equal([['b', 2]]);
   });
 });
 
 describe('an acceptor that receives the state of a helper in pages', () => {
-  const next = { slot: 5, life: 0 };
+  const next = { slot: 5, incarnation: 0 };
 
   it('does not count a last page that answers another request', () => {
     const { role, recollection } = recollecting();
@@ -372,11 +381,11 @@ describe('an acceptor for which another has recorded a higher incarnation', () =
     const driver = acceptorOn({ nodes: FIVE });
     return {
       ...driver,
-      report: (node: string, fields: Partial<Lives> = {}) =>
-        driver.receive({ type: 'lives', lives: { a: 2 }, ...fields }, `${node}/acceptor`),
+      report: (node: string, fields: Partial<IncarnationsReport> = {}) =>
+        driver.receive({ type: 'incarnations', incarnations: { a: 2 }, ...fields }, `${node}/acceptor`),
       /** Sends the next requests, and returns the field that their replies echo. */
       ask: () => ({
-        recorders: (sent(driver.repaired(0), 'compareLives')[0]![1] as CompareLives).recorders!,
+        recorders: (sent(driver.repaired(0), 'compareIncarnations')[0]![1] as CompareIncarnations).recorders!,
       }),
     };
   }
@@ -387,31 +396,31 @@ describe('an acceptor for which another has recorded a higher incarnation', () =
     report('c');
     const echo = ask();
     report('b', echo);
-    report('c', { ...echo, life: 1 });
+    report('c', { ...echo, incarnation: 1 });
     for (const node of ['b', 'c']) report(node, echo);
-    expect(records().life).to.equal(0);
+    expect(records().incarnation).to.equal(0);
   });
 
   it('adopts that number once a majority has recorded it and has replied again', () => {
     const { report, ask, repaired, records, p2a } = renumbering();
     report('b');
-    expect(receivers(repaired(0), 'compareLives')).to.have.length(4);
+    expect(receivers(repaired(0), 'compareIncarnations')).to.have.length(4);
     report('c');
     const echo = ask();
     report('b', echo);
-    expect(records().life).to.equal(0);
+    expect(records().incarnation).to.equal(0);
     report('c', echo);
-    expect(records().life).to.equal(2);
-    expect(sent(p2a(OLD, 1), 'p2b')[0]![1]).to.include({ life: 2 });
-    expect(sent(repaired(0), 'compareLives')).to.deep.equal([]);
+    expect(records().incarnation).to.equal(2);
+    expect(sent(p2a(OLD, 1), 'p2b')[0]![1]).to.include({ incarnation: 2 });
+    expect(sent(repaired(0), 'compareIncarnations')).to.deep.equal([]);
   });
 
   it('is told so by the other acceptor until it has adopted the number', () => {
     const { receive, repaired } = acceptorOn();
-    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, life: 2 }, 'b/acceptor');
-    receive({ type: 'lives', life: 1, lives: { b: 2 } }, 'b/acceptor');
-    expect(receivers(repaired(0), 'compareLives')).to.deep.equal(['b/acceptor']);
-    receive({ type: 'lives', life: 2, lives: { b: 2 } }, 'b/acceptor');
-    expect(receivers(repaired(0), 'compareLives')).to.deep.equal([]);
+    receive({ type: 'readmit', cursor: FIRST_PAGE, nonce: 3, incarnation: 2 }, 'b/acceptor');
+    receive({ type: 'incarnations', incarnation: 1, incarnations: { b: 2 } }, 'b/acceptor');
+    expect(receivers(repaired(0), 'compareIncarnations')).to.deep.equal(['b/acceptor']);
+    receive({ type: 'incarnations', incarnation: 2, incarnations: { b: 2 } }, 'b/acceptor');
+    expect(receivers(repaired(0), 'compareIncarnations')).to.deep.equal([]);
   });
 });

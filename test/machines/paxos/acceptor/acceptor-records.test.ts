@@ -31,8 +31,8 @@ describe("the acceptor's records", () => {
       floor: 1,
       keptFrom: 1,
       idsBelow: undefined,
-      life: 0,
-      lives: new Map(),
+      incarnation: 0,
+      incarnations: new Map(),
       hasLostJournal: false,
     });
   });
@@ -92,14 +92,16 @@ describe("the acceptor's records", () => {
   });
 
   it('store the known incarnations, or the fact that the journal was lost', () => {
-    const lives = new Map([['b', 2]]);
-    const { hasLostJournal, ...alive } = loadAcceptorRecords(journalWith(incarnationsRecord(1, lives)));
+    const incarnations = new Map([['b', 2]]);
+    const { hasLostJournal, ...alive } = loadAcceptorRecords(
+      journalWith(incarnationsRecord(1, incarnations)),
+    );
     expect(hasLostJournal).to.equal(false);
-    expect(alive).to.deep.include({ life: 1, lives });
-    expect(loadAcceptorRecords(journalWith(incarnationsRecord(undefined, lives)))).to.deep.include({
+    expect(alive).to.deep.include({ incarnation: 1, incarnations });
+    expect(loadAcceptorRecords(journalWith(incarnationsRecord(undefined, incarnations)))).to.deep.include({
       hasLostJournal: true,
-      life: 0,
-      lives,
+      incarnation: 0,
+      incarnations,
     });
   });
 
@@ -136,7 +138,7 @@ describe("the acceptor's records", () => {
 describe('a stored ballot', () => {
   it('keeps the incarnation of its leader, in a promise and in a pvalue', () => {
     const journal = new MemoryJournal();
-    const marked = { ...ballot(3, 'a'), life: 2 };
+    const marked = { ...ballot(3, 'a'), incarnation: 2 };
     const accepted = [pvalue(ballot(3, 'a'), 1, 1), pvalue(marked, 2, 2)];
     journal.commit([promiseRecord(marked), ...accepted.map(acceptedRecord)], () => {});
     expect(loadAcceptorRecords(journal)).to.deep.include({ ballot: marked, accepted });

@@ -7,7 +7,7 @@ const ballot = { round: 1, leader: 'a' };
 const accepted = new Map(
   [5, 1, 4, 2, 3].map((slot) => [slot, { ballot, slot, batch: [new Uint8Array(500)] }]),
 );
-const acceptor = { accepted, life: 0, settings: { catchUpBytesMax: 100 } };
+const acceptor = { accepted, incarnation: 0, settings: { catchUpBytesMax: 100 } };
 const slotsOf = (...asked: Parameters<typeof pageOf>) => pageOf(...asked).accepted.map(({ slot }) => slot);
 
 describe('paging of pvalues', () => {
@@ -20,7 +20,7 @@ describe('paging of pvalues', () => {
   });
 
   it('restarts from the first page if the acceptor has lost its journal in the meantime', () => {
-    expect(slotsOf({ ...acceptor, life: 1 }, { cursor }, 2)).to.deep.equal([2, 3]);
+    expect(slotsOf({ ...acceptor, incarnation: 1 }, { cursor }, 2)).to.deep.equal([2, 3]);
   });
 
   it('makes a scout count a promise only with the last page, and request each page once', () => {

@@ -31,7 +31,7 @@ describe('an ack set', () => {
 
   it('discards the reply of a previous incarnation once another reply reports a later one, in either order', () => {
     const previous: Reply = ['a'];
-    const witness: Reply = ['b', { lives: { a: 1 } }];
+    const witness: Reply = ['b', { incarnations: { a: 1 } }];
     expect(counted(previous, witness)).to.deep.equal(['b']);
     expect(counted(witness, previous)).to.deep.equal(['b']);
     expect(counted(witness, previous, ['c'])).to.deep.equal(['b', 'c']);
@@ -39,23 +39,25 @@ describe('an ack set', () => {
 
   it('counts the reply of an incarnation unless another reply reports a later one', () => {
     expect(counted(['a'], ['c'])).to.deep.equal(['a', 'c']);
-    expect(counted(['a'], ['c', { lives: { b: 3 } }])).to.deep.equal(['a', 'c']);
+    expect(counted(['a'], ['c', { incarnations: { b: 3 } }])).to.deep.equal(['a', 'c']);
   });
 
   it("counts the reply of an acceptor's latest known incarnation", () => {
-    const witness: Reply = ['b', { lives: { a: 1 } }];
-    expect(counted(witness, ['a', { life: 1 }])).to.deep.equal(['a', 'b']);
-    expect(counted(['a', { life: 1 }], ['b', { lives: { a: 2 } }])).to.deep.equal(['b']);
-    expect(counted(['a', { life: 2 }], witness)).to.deep.equal(['a', 'b']);
+    const witness: Reply = ['b', { incarnations: { a: 1 } }];
+    expect(counted(witness, ['a', { incarnation: 1 }])).to.deep.equal(['a', 'b']);
+    expect(counted(['a', { incarnation: 1 }], ['b', { incarnations: { a: 2 } }])).to.deep.equal(['b']);
+    expect(counted(['a', { incarnation: 2 }], witness)).to.deep.equal(['a', 'b']);
   });
 
   it('keeps a reply when a delayed reply from a previous incarnation arrives', () => {
-    expect(counted(['a', { life: 1 }], ['a'])).to.deep.equal(['a']);
-    expect(ackSetOf(['a', { life: 1 }], ['a']).answered.get('a')).to.equal(1);
+    expect(counted(['a', { incarnation: 1 }], ['a'])).to.deep.equal(['a']);
+    expect(ackSetOf(['a', { incarnation: 1 }], ['a']).answered.get('a')).to.equal(1);
   });
 
   it("learns incarnations both from an acceptor's own reply and from other replies", () => {
-    expect([...ackSetOf(['a', { life: 2 }], ['b', { lives: { c: 1, a: 1 } }]).lives]).to.deep.equal([
+    expect([
+      ...ackSetOf(['a', { incarnation: 2 }], ['b', { incarnations: { c: 1, a: 1 } }]).incarnations,
+    ]).to.deep.equal([
       ['a', 2],
       ['c', 1],
     ]);

@@ -26,7 +26,7 @@ function leading(overrides: Partial<LeaderInput> = {}) {
     floor: 1,
     isFirstLeader: false,
     hasLostJournal: false,
-    life: 0,
+    incarnation: 0,
     ...overrides,
   } satisfies LeaderInput);
   const receive = (message: Message & Record<string, unknown>, from: Address) => role.receive(message, from);
@@ -139,13 +139,13 @@ describe('the leader (PMMC, figure 7)', () => {
 
   describe('after its acceptor has lost the journal', () => {
     const recovered = (driver: ReturnType<typeof leading>, number: Ballot, floor: Slot = 1) =>
-      driver.receive({ type: 'recovered', ballot: number, floor, life: 1 }, 'a/acceptor');
+      driver.receive({ type: 'recovered', ballot: number, floor, incarnation: 1 }, 'a/acceptor');
 
     it('marks its ballots with the new incarnation, because it may have tried the same round before', () => {
       const driver = leading({ hasLostJournal: true });
       recovered(driver, ballot(4, 'b'));
       driver.role.pass(SETTINGS.electionSpreadMs);
-      expect(scoutOf(driver.agree('b'))?.ballot).to.deep.equal({ ...ballot(5, 'a'), life: 1 });
+      expect(scoutOf(driver.agree('b'))?.ballot).to.deep.equal({ ...ballot(5, 'a'), incarnation: 1 });
     });
 
     it('starts no pre-vote until the acceptor has recovered', () => {
@@ -176,7 +176,7 @@ describe('the leader (PMMC, figure 7)', () => {
         expect(receivers(asked, 'canvass')).to.not.deep.equal([]);
         const { round } = sent(asked, 'canvass')[0]![1] as unknown as { readonly round: number };
         const scout = scoutOf(driver.agree('b', round));
-        expect(scout).to.deep.include({ ballot: { ...ballot(5, 'a'), life: 1 }, fromSlot: 9 });
+        expect(scout).to.deep.include({ ballot: { ...ballot(5, 'a'), incarnation: 1 }, fromSlot: 9 });
       }
     });
 
@@ -186,7 +186,7 @@ describe('the leader (PMMC, figure 7)', () => {
       recovered(driver, ballot(4, 'b'));
       const asked = driver.role.pass(electionTimeoutMs + electionSpreadMs);
       const { round } = sent(asked, 'canvass')[0]![1] as unknown as { readonly round: number };
-      expect(scoutOf(driver.agree('b', round))?.ballot).to.deep.equal({ ...ballot(9, 'a'), life: 1 });
+      expect(scoutOf(driver.agree('b', round))?.ballot).to.deep.equal({ ...ballot(9, 'a'), incarnation: 1 });
     });
   });
 

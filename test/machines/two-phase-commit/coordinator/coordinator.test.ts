@@ -410,7 +410,7 @@ describe('the two-phase commit coordinator', () => {
     const open = { group: ID(1), transactions: 1, state: 'voting', waitsFor: ['1'] };
     expect(status()).to.deep.include({
       id: 4,
-      life: INCARNATION,
+      incarnation: INCARNATION,
       followers: ['1', '2'],
       pending: 2,
       open: [open],

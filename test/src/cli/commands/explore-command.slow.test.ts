@@ -3,7 +3,7 @@ import { ROOT } from '../../../files.ts';
 import { ended, Workplace } from '../synod-process.ts';
 
 const moduleOf = (name: string) =>
-  new URL(`dist/test/src/tools/simulation/own-protocol/${name}.js`, ROOT).href;
+  new URL(`dist/test/src/tools/simulation/user-protocol/${name}.js`, ROOT).href;
 
 const TINY = [
   'explore',

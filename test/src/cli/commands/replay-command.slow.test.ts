@@ -16,7 +16,7 @@ describe('synod replay', () => {
   let path = '';
   before(async () => {
     path = workplace.file('run.jsonl', '');
-    await recordExperiment(path, { protocol: 'paxos', seed: 11, nodes: 3, stormMs: 200 });
+    await recordExperiment(path, { protocol: 'paxos', seed: 11, nodes: 3, faultPhaseMs: 200 });
   });
   after(() => workplace[Symbol.dispose]());
 

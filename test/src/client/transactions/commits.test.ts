@@ -229,7 +229,7 @@ describe('TransactionClient commits with a replicated coordinator', () => {
       type: 'opened',
       nonce: (opening!.message as Open).nonce,
       session,
-      life: 1,
+      incarnation: 1,
       ...fields,
     } as Opened);
     await stage.pass();

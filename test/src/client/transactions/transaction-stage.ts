@@ -102,7 +102,7 @@ export class TransactionStage {
     const [opening] = this.sent('open');
     if (opening === undefined) throw new Error('the client has not requested a session');
     const { nonce } = opening.message as Open;
-    this.receive('0', { type: 'opened', nonce, session, life: 1 } as Opened);
+    this.receive('0', { type: 'opened', nonce, session, incarnation: 1 } as Opened);
     await this.pass();
   }
 

@@ -4,7 +4,7 @@ import { openInspector } from 'synod/inspector';
 import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 
-const program = moduleBeside('../../tools/simulation/own-protocol/forgetful-register', import.meta.url);
+const program = moduleBeside('../../tools/simulation/user-protocol/forgetful-register', import.meta.url);
 
 describe('startProgram', () => {
   it('serves requests and the inspector until it is closed', async () => {

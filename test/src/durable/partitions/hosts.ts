@@ -53,7 +53,7 @@ export class Hosts implements AsyncDisposable {
         const code = userCodeOf({ counter: this.#counterOn(node), sleeper: this.#sleeperOn(node) });
         return new Executor(context, code, reference.options as ExecutorSettings);
       },
-      onLife: ({ event, node }) => event === 'crash' && this.#forget(node),
+      onIncarnation: ({ event, node }) => event === 'crash' && this.#forget(node),
     });
     this.cluster = new Cluster(protocol, this.host, { onWarning: (warning) => this.warnings.push(warning) });
   }

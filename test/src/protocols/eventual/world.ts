@@ -83,7 +83,7 @@ export class World implements AsyncDisposable {
       ...(disk === undefined ? {} : { disk }),
       ...(journal === undefined ? {} : { journal }),
       ...(trace === undefined ? {} : { trace }),
-      onLife: (event) => {
+      onIncarnation: (event) => {
         if (event.event === 'member' && event.present) this.#watchDisks(event.node);
       },
     });

@@ -3,7 +3,7 @@ import { type ProgramCluster, startProgram } from 'synod';
 import type { ProtocolDefinition } from 'synod/simulation';
 import { CostMeter } from '../../../../src/tools/bench/programs/cost-meter.ts';
 import { ProgramBench } from '../../../../src/tools/bench/programs/program-bench.ts';
-import { programOf } from '../../../../src/tools/simulation/own-protocol/load-protocol.ts';
+import { programOf } from '../../../../src/tools/simulation/user-protocol/load-protocol.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { protocol } from '../../cluster/programs/greeters-protocol.ts';
 

@@ -142,7 +142,7 @@ describe('the Cluster view', () => {
       protocol: 'raft',
       seed: 9,
       nodes: 3,
-      stormMs: 50,
+      faultPhaseMs: 50,
     }).finally(() => {
       HistoryRecorder.prototype.invoke = invoke;
     });

@@ -6,10 +6,10 @@ import { RecordedSession } from '../../../../src/tools/inspector/sessions/record
 import type { Session } from '../../../../src/tools/inspector/sessions/session.ts';
 import { simulatedClusterSession } from '../../../../src/tools/inspector/sessions/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../../../src/tools/inspector/sessions/simulated-program-session.ts';
-import { exploreSmallWorld, traceSmallWorld } from '../../../../src/tools/model-checker/explore.ts';
+import { exploreSmallWorld, traceModel } from '../../../../src/tools/model-checker/explore.ts';
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { moduleBeside } from '../../../files.ts';
-import { protocol as lazyRegister } from '../simulation/own-protocol/lazy-register.ts';
+import { protocol as lazyRegister } from '../simulation/user-protocol/lazy-register.ts';
 import { FLAWS, openPage, startBrowser, VIEWPORTS } from './browser.ts';
 
 /** Shows each panel at each width, and saves screenshots in the folder `SYNOD_SCREENSHOTS` if that is set. */
@@ -92,10 +92,10 @@ describe('the panels of the inspector', () => {
   it('show the contexts and the drawing of a counterexample', async () => {
     const settings = { protocol: lazyRegister, surprises: 2 };
     const { found } = await exploreSmallWorld(settings);
-    const traced = await traceSmallWorld(settings, found!.events);
+    const traced = await traceModel(settings, found!.events);
     const run = {
       world: 'simulated',
-      protocol: moduleBeside('../simulation/own-protocol/lazy-register', import.meta.url).href,
+      protocol: moduleBeside('../simulation/user-protocol/lazy-register', import.meta.url).href,
       seed: 0,
     } as const;
     const header = { trace: 'synod', version: 6, program: '', run } as const;

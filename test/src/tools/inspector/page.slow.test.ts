@@ -135,7 +135,12 @@ describe('the inspector page', () => {
   });
 
   it('keeps the DOM small while scrubbing through a recorded run with 10,000 messages', async () => {
-    const trace = await traceExperiment('seed 9', { protocol: 'raft', seed: 9, nodes: 5, stormMs: 5500 });
+    const trace = await traceExperiment('seed 9', {
+      protocol: 'raft',
+      seed: 9,
+      nodes: 5,
+      faultPhaseMs: 5500,
+    });
     const messages = trace.records.filter(({ event }) => event === 'send').length;
     expect(messages).to.be.above(10_000);
     await using inspector = await InspectorServer.open(new RecordedSession(trace));

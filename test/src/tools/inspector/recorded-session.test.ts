@@ -4,7 +4,7 @@ import { traceExperiment } from '../../../../src/tools/simulation/record.ts';
 
 describe('RecordedSession', () => {
   it('provides the charts, the history, and actor contexts at any past moment', async () => {
-    const trace = await traceExperiment('seed 9', { protocol: 'raft', seed: 9, nodes: 3, stormMs: 50 });
+    const trace = await traceExperiment('seed 9', { protocol: 'raft', seed: 9, nodes: 3, faultPhaseMs: 50 });
     await using session = new RecordedSession(trace);
     const { title, world, charts, violation } = await session.introduce();
     expect([title, world, violation]).to.deep.equal(['Raft', 'recorded', undefined]);
@@ -27,7 +27,7 @@ describe('RecordedSession', () => {
   });
 
   it('reports the invariant that the recorded run violated', async () => {
-    const trace = await traceExperiment('seed 1', { protocol: 'raft', seed: 1, nodes: 1, stormMs: 1 });
+    const trace = await traceExperiment('seed 1', { protocol: 'raft', seed: 1, nodes: 1, faultPhaseMs: 1 });
     const outcome = { violated: true, invariant: 'x', message: 'x: y' } as const;
     await using session = new RecordedSession({ ...trace, outcome });
     expect((await session.introduce()).violation).to.deep.equal({ invariant: 'x', message: 'x: y' });

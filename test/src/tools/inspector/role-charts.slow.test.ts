@@ -11,7 +11,7 @@ import { SimulatedSession } from '../../../../src/tools/inspector/sessions/simul
 import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/simulated-cluster.ts';
 import { mortal } from '../../cluster/programs/mortal.ts';
-import { protocolOf } from '../simulation/own-protocol/given-program.ts';
+import { protocolOf } from '../simulation/user-protocol/given-program.ts';
 import { openPage, shows, startBrowser } from './browser.ts';
 
 const SMALLEST_TEXT_PX = `Math.min(...[...document.querySelectorAll('.chart svg text')].map(

@@ -156,7 +156,7 @@ describe('the data of the Cluster view', () => {
         protocol,
         seed: 2,
         nodes: 3,
-        stormMs: 300,
+        faultPhaseMs: 300,
         faults: { crash: 1 },
       });
       await using session = new RecordedSession(trace);

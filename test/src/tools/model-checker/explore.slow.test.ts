@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { forRaft } from '../../../../src/protocols/shared/instruments.ts';
-import { SMALL_PROTOCOL_NAMES } from '../../../../src/tools/built-in-protocols.ts';
+import { PROTOCOL_MODEL_NAMES } from '../../../../src/tools/built-in-protocols.ts';
 import {
   type Explored,
   exploreSmallWorld,
-  replaySmallWorld,
-  type SmallWorldSettings,
+  type ModelSettings,
+  replayModel,
 } from '../../../../src/tools/model-checker/index.ts';
 import { ROOT } from '../../../files.ts';
 import { isLong } from '../../../long.ts';
@@ -29,7 +29,7 @@ const TINY = {
 } as const;
 
 /** Planted bugs, each with the world that exposes it soonest and the invariant that it violates there. */
-const EXPOSED_BUGS: readonly (readonly [bug: string, world: SmallWorldSettings, invariant: string])[] = [
+const EXPOSED_BUGS: readonly (readonly [bug: string, world: ModelSettings, invariant: string])[] = [
   [
     'a follower keeps entries that conflict with the leader',
     { protocol: 'raft', operations: 3, crashes: 0, cuts: 0 },
@@ -82,7 +82,7 @@ function counterexampleOf({ found }: Explored) {
   return found?.story;
 }
 
-describe('exhaustive exploration of a small world', () => {
+describe('exhaustive exploration of a model', () => {
   it('explores a tiny world completely and finds a fixed number of states', async () => {
     const explored = await exploreSmallWorld(TINY);
     expect(explored).to.include({ isWhole: true, found: undefined, states: 1427 });
@@ -108,12 +108,12 @@ describe('exhaustive exploration of a small world', () => {
     const story = counterexampleOf(explored);
     expect(story?.violation?.invariant).to.equal('terms are monotonic');
     expect(story?.lines.length).to.be.at.most(3);
-    expect(await replaySmallWorld(settings, found!.events)).to.deep.equal(found!.story);
-    const fixed = await replaySmallWorld({ ...settings, instruments: [] }, found!.events);
+    expect(await replayModel(settings, found!.events)).to.deep.equal(found!.story);
+    const fixed = await replayModel({ ...settings, instruments: [] }, found!.events);
     expect(fixed.violation).to.equal(undefined);
   });
 
-  for (const protocol of SMALL_PROTOCOL_NAMES) {
+  for (const protocol of PROTOCOL_MODEL_NAMES) {
     it(`finds no violation in ${protocol} without surprises`, async () => {
       const explored = await exploreSmallWorld({ protocol, surprises: 0 });
       expect(explored).to.include({ found: undefined, isWhole: true });

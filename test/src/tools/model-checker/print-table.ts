@@ -1,5 +1,5 @@
 /*
- * Prints how many states the exploration visits before it finds each planted bug, in one of two small worlds.
+ * Prints how many states the exploration visits before it finds each planted bug, in one of two models.
  *
  *   node test/src/tools/model-checker/print-table.ts PROTOCOL
  */

@@ -73,14 +73,14 @@ describe('an experiment', () => {
   }
 
   it('injects faults for longer if a node may pause for seconds', async () => {
-    const records = await recordsOf({ stormMs: 50, faults: { ...NONE, 'long-pause': 3000 } });
+    const records = await recordsOf({ faultPhaseMs: 50, faults: { ...NONE, 'long-pause': 3000 } });
     const pausesMs = records.flatMap((record) => (record.event === 'pause' ? record.ms : []));
     expect(Math.max(...pausesMs)).to.be.above(250);
     expect(records.find(({ event }) => event === 'calm')!.atMs).to.be.above(Math.max(...pausesMs));
   });
 
   it('empties the same node repeatedly', async () => {
-    const records = await recordsOf({ stormMs: 1500, faults: { ...NONE, 'repeated-amnesia': 6 } });
+    const records = await recordsOf({ faultPhaseMs: 1500, faults: { ...NONE, 'repeated-amnesia': 6 } });
     const emptied = records.flatMap((record) =>
       record.event === 'damage' && record.disk === 'journal' ? record.node : [],
     );
@@ -92,7 +92,7 @@ describe('an experiment', () => {
     const idle = forPaxos((program) => {
       if (program.node === '2') replaceAction(program, 'acceptor', 'answerP2a', () => undefined);
     });
-    const error = await rejectionOf(recordsOf({ stormMs: 0, faults: NONE, instruments: [idle] }));
+    const error = await rejectionOf(recordsOf({ faultPhaseMs: 0, faults: NONE, instruments: [idle] }));
     expect(error.message).to.match(/waiting for the nodes \d, 2 to serve a client by themselves/);
   });
 });

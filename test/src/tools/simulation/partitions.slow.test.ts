@@ -16,7 +16,14 @@ const NO_WORKLOADS = { addressing: false, retries: false, deploys: false, operat
 
 function optionsFor({ fault }: PartitionBug, seed: number): ExperimentOptions {
   const settings = { ...NO_WORKLOADS, mode: 'raft', threads: 1, partitions: 6, mailboxMax: 100 };
-  return { protocol: actors, seed, nodes: 3, stormMs: 0, faults: { ...NO_FAULTS, [fault]: 1 }, settings };
+  return {
+    protocol: actors,
+    seed,
+    nodes: 3,
+    faultPhaseMs: 0,
+    faults: { ...NO_FAULTS, [fault]: 1 },
+    settings,
+  };
 }
 
 describe('the simulation of partitions', () => {

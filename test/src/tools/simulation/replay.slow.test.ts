@@ -131,13 +131,13 @@ describe('recording and replaying an experiment', () => {
   });
 
   it('reports a different outcome when all events match but the outcome does not', async () => {
-    const trace = await recorded({ protocol: 'paxos', seed: 11, nodes: 3, stormMs: 50 });
+    const trace = await recorded({ protocol: 'paxos', seed: 11, nodes: 3, faultPhaseMs: 50 });
     const outcome = { violated: true, invariant: 'liveness', message: 'liveness: not in time' } as const;
     expect(await replay({ ...trace, outcome })).to.deep.include({ kind: 'differs', recorded: outcome });
   });
 
   it('rejects with the abort reason when the signal is aborted', async () => {
-    const trace = await recorded({ protocol: 'paxos', seed: 11, nodes: 3, stormMs: 50 });
+    const trace = await recorded({ protocol: 'paxos', seed: 11, nodes: 3, faultPhaseMs: 50 });
     const reason = new Error('enough');
     const ended = await replay(trace, { signal: AbortSignal.abort(reason) }).catch((error: unknown) => error);
     expect(ended).to.equal(reason);

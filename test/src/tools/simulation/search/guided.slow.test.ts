@@ -6,7 +6,7 @@ import {
   SIMULATED_PROTOCOL_NAMES,
   type SimulatedProtocolName,
 } from '../../../../../src/tools/built-in-protocols.ts';
-import { STORM_MS } from '../../../../../src/tools/simulation/experiment.ts';
+import { FAULT_PHASE_MS } from '../../../../../src/tools/simulation/experiment.ts';
 import { explain } from '../../../../../src/tools/simulation/search/explain.ts';
 import { readKeptRuns, writeKeptRuns } from '../../../../../src/tools/simulation/search/kept-runs.ts';
 import { examineSchedule } from '../../../../../src/tools/simulation/search/schedule.ts';
@@ -34,11 +34,11 @@ async function firstFailingRun(protocol: SimulatedProtocolName): Promise<Failing
   let runs = 0;
   let reportedMs = performance.now();
   const { hasShortRuns } = SIMULATED_PROTOCOLS[protocol];
-  const search = new Search({ seed: useSeed(), stormMs: STORM_MS, hasShortRuns, kept });
+  const search = new Search({ seed: useSeed(), faultPhaseMs: FAULT_PHASE_MS, hasShortRuns, kept });
   await runSearch({
     search,
     examine: (schedule) =>
-      examineSchedule({ protocol: SIMULATED_PROTOCOLS[protocol], stormMs: STORM_MS }, schedule),
+      examineSchedule({ protocol: SIMULATED_PROTOCOLS[protocol], faultPhaseMs: FAULT_PHASE_MS }, schedule),
     runsMax: RUNS_MAX,
     onExamined: ({ schedule, failure }, { reached, size }) => {
       runs += 1;

@@ -9,16 +9,16 @@ import type {
   WholeSchedule,
 } from '../../../../../src/tools/simulation/search/schedule.ts';
 import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
-import type { RecordedStrike } from '../../../../../src/traces/experiment-record.ts';
+import type { RecordedInjection } from '../../../../../src/traces/experiment-record.ts';
 
-const STORM_MS = 1000;
+const FAULT_PHASE_MS = 1000;
 
-function injection(fault: string, waitMs: number): RecordedStrike {
+function injection(fault: string, waitMs: number): RecordedInjection {
   return { fault, kind: 0, waitMs, steps: 1, draws: [0.5, 2] };
 }
 
-function schedule(seed: number, strikes: readonly RecordedStrike[]): WholeSchedule {
-  const storm = { strikes, calm: { event: 'calm', powerFails: false }, afterwards: [] } as const;
+function schedule(seed: number, injections: readonly RecordedInjection[]): WholeSchedule {
+  const storm = { strikes: injections, calm: { event: 'calm', powerFails: false }, afterwards: [] } as const;
   return { seed, nodes: 3, recorded: { faults: { crash: 1 }, storm } };
 }
 
@@ -46,7 +46,7 @@ describe('a guided search', () => {
     expect(corpus.best(1).map(({ seed }) => seed)).to.deep.equal([2]);
   });
 
-  it('mutates a schedule with the faults of both parents, within the storm duration', () => {
+  it('mutates a schedule with the faults of both parents, within the fault phase', () => {
     const random = derivedRandom(1, 'test');
     const parent = schedule(1, [injection('crash', 100), injection('crash', 300), injection('crash', 200)]);
     const other = {
@@ -58,10 +58,10 @@ describe('a guided search', () => {
     };
     const faults = new Set<string>();
     for (let count = 0; count < 500; count++) {
-      const { recorded } = mutate(parent, other, random, STORM_MS);
-      const { strikes } = recorded.storm;
-      expect(strikes.reduce((sum, { waitMs }) => sum + waitMs, 0)).to.be.below(STORM_MS);
-      for (const { fault } of strikes) {
+      const { recorded } = mutate(parent, other, random, FAULT_PHASE_MS);
+      const injections = recorded.storm.strikes;
+      expect(injections.reduce((sum, { waitMs }) => sum + waitMs, 0)).to.be.below(FAULT_PHASE_MS);
+      for (const { fault } of injections) {
         faults.add(fault);
         expect(recorded.faults).to.have.property(fault);
       }
@@ -74,7 +74,7 @@ describe('a guided search', () => {
     const examinedSchedules = async (delay: () => Promise<void>) => {
       const all: Schedule[] = [];
       await runSearch({
-        search: new Search({ seed: 7, stormMs: STORM_MS }),
+        search: new Search({ seed: 7, faultPhaseMs: FAULT_PHASE_MS }),
         window: 4,
         runsMax: 60,
         examine: async (next) => {
@@ -97,7 +97,7 @@ describe('a guided search', () => {
     const kept = [schedule(11, []), schedule(12, [])];
     const seeds: number[] = [];
     await runSearch({
-      search: new Search({ seed: 1, stormMs: STORM_MS, kept }),
+      search: new Search({ seed: 1, faultPhaseMs: FAULT_PHASE_MS, kept }),
       examine: async (next) => reachedBy(next),
       onExamined: ({ schedule: { seed } }) => {
         seeds.push(seed);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { protocol as orSet } from '../../../../../fixtures/protocols/or-set.ts';
 import { SIMULATED_PROTOCOLS } from '../../../../../src/protocols/index.ts';
-import { experiment, STORM_MS } from '../../../../../src/tools/simulation/experiment.ts';
+import { experiment, FAULT_PHASE_MS } from '../../../../../src/tools/simulation/experiment.ts';
 import { traceExperiment } from '../../../../../src/tools/simulation/record.ts';
 import { replay } from '../../../../../src/tools/simulation/replay.ts';
 import { Corpus } from '../../../../../src/tools/simulation/search/corpus.ts';
@@ -16,7 +16,7 @@ import { shrink } from '../../../../../src/tools/simulation/search/shrink.ts';
 import type { SimulatedProtocol } from '../../../../../src/tools/simulation/system.ts';
 import type { ExperimentRecord } from '../../../../../src/traces/experiment-record.ts';
 import { seeds } from '../../../../seeds.ts';
-import { changed } from '../own-protocol/verdicts.ts';
+import { changed } from '../user-protocol/verdicts.ts';
 
 async function eventsOf(protocol: SimulatedProtocol, schedule: Schedule): Promise<ExperimentRecord[]> {
   const events: ExperimentRecord[] = [];
@@ -94,7 +94,7 @@ describe('a search', () => {
   it('spends most of its turns on short runs, and the others on whole experiments', async () => {
     const turns = { short: 0, long: 0 };
     await runSearch({
-      search: new Search({ seed: 1, stormMs: STORM_MS, hasShortRuns: true }),
+      search: new Search({ seed: 1, faultPhaseMs: FAULT_PHASE_MS, hasShortRuns: true }),
       examine: (schedule) => examineSchedule({ protocol: orSet }, schedule),
       runsMax: 40,
       onExamined: (examined) => {

@@ -6,10 +6,10 @@ import type { Failure } from '../../../../../src/tools/simulation/swarm/examine.
 const FAILURE: Failure = { invariant: 'agreement', message: 'agreement: 3', stack: undefined, lastSteps: [] };
 
 function failing(): Failing {
-  const strikes = Array.from({ length: 20 }, (_, kind) => {
+  const injections = Array.from({ length: 20 }, (_, kind) => {
     return { fault: 'crash', kind, waitMs: 10, steps: 0, draws: [] };
   });
-  const storm = { strikes, calm: undefined, afterwards: [] };
+  const storm = { strikes: injections, calm: undefined, afterwards: [] };
   const recorded = { faults: { crash: 1, loss: 0.1, drift: 0.1 }, storm };
   return { schedule: { seed: 1, nodes: 3, recorded }, failure: FAILURE };
 }

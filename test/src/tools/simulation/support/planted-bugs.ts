@@ -39,7 +39,9 @@ const NO_FAULTS: Strengths = Object.fromEntries(FAULT_NAMES.map((fault) => [faul
  * Faults and settings that expose a bug sooner. A bug that needs one kind of fault is found faster without
  * the others.
  */
-const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings' | 'stormMs' | 'nodes'>>> = {
+const TUNING: Readonly<
+  Record<string, Pick<BuggyExperiment, 'faults' | 'settings' | 'faultPhaseMs' | 'nodes'>>
+> = {
   'a read of a missing key ignores the tombstones that were removed': {
     faults: { partition: 3, cut: 2 },
     settings: { tombstonesMax: 0 },
@@ -67,18 +69,18 @@ const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings
     settings: { pageBytesMax: 100_000 },
     nodes: 2,
   },
-  // A commit must overtake a page, and a short storm makes it less likely that a later commit repairs the key.
+  // A commit must overtake a page, and a short fault phase makes it less likely that a later commit repairs the key.
   'a joining node overwrites a newer value with an older one': {
     faults: { ...NO_FAULTS, members: 1, reordering: 1, delay: 20 },
     settings: { pageBytesMax: 1, retryMs: 120 },
     nodes: 2,
-    stormMs: 500,
+    faultPhaseMs: 500,
   },
   'the lease of a leader outlasts the election timeout': {
     faults: { ...NO_FAULTS, partition: 3 },
     // The planted lease lasts as long as the quorum timeout, so a long one leaves more time for a stale read.
     settings: { reads: 'lease', quorumTimeoutMs: 2000 },
-    stormMs: 3000,
+    faultPhaseMs: 3000,
   },
   // A leader sends no commit index to a follower whose match index it has compacted.
   'a follower commits past the last entry that matches the leader': {

@@ -12,7 +12,7 @@ export const RAFT_RARE_BUGS: Readonly<Record<string, Instrument<OpenRaft>>> = {
   },
 
   'a delayed membership request undoes a later one': (program) => {
-    replaceGuard(program, 'server', 'isCurrentOrder', () => true);
+    replaceGuard(program, 'server', 'isCurrentRequest', () => true);
   },
 
   'a leader keeps retrying a transfer to a node that is down': (program) => {
@@ -24,9 +24,9 @@ export const RAFT_RARE_BUGS: Readonly<Record<string, Instrument<OpenRaft>>> = {
     );
     // Forget the transfer request, so that the leader treats its retry as new.
     replaceAction(program, 'server', 'beginTransfer', (args, original) => {
-      const { order } = args.context;
+      const { request } = args.context;
       const effects = original(args);
-      args.context.order = order;
+      args.context.request = request;
       return effects;
     });
   },

@@ -12,8 +12,8 @@ import { FIXED_BUGS, tuned } from './fixed-bugs/index.ts';
 import { keptRunsOf } from './kept-runs-of.ts';
 import { PLANTED_BUGS, type PlantedBug, RARE_BUGS } from './planted-bugs.ts';
 
-/** Duration of the fault-injection phase (the storm) in a search for a planted bug. */
-export const STORM_MS = 1500;
+/** Duration of the fault phase in a search for a planted bug. */
+export const FAULT_PHASE_MS = 1500;
 const SEED_MAX = 2 ** 31 - 1;
 
 /** Describes one search for a planted bug. It is plain data, so that it can be sent to a worker thread. */
@@ -41,7 +41,7 @@ export default async function searchForBug(search: BugSearch): Promise<Found> {
   const { protocol, what, way, seed, runsMax } = search;
   const bug = [...soughtBugsOf(protocol), ...RARE_BUGS[protocol]].find((known) => known.what === what);
   if (bug === undefined) throw new TypeError(`unknown planted bug "${what}" for ${protocol}`);
-  const common: Common = { stormMs: STORM_MS, ...bug.experiment };
+  const common: Common = { faultPhaseMs: FAULT_PHASE_MS, ...bug.experiment };
   using _patch = bug.patch?.();
   return await (way === 'random' ? searchRandomly(common, seed, runsMax) : searchGuided(common, search));
 }
@@ -64,7 +64,7 @@ async function searchGuided(
   common: Common,
   { protocol, seed, firstSeeds = [], pin, runsMax }: BugSearch,
 ): Promise<Found> {
-  const { stormMs = STORM_MS, nodes, faults = {} } = common;
+  const { faultPhaseMs = FAULT_PHASE_MS, nodes, faults = {} } = common;
   // Kept runs bring their own faults, so they are of no use for a bug that needs specific faults.
   const allowsAnyFaults = Object.keys(faults).length === 0;
   const known = allowsAnyFaults ? readKeptRuns(keptRunsOf(protocol), protocol) : [];
@@ -72,7 +72,7 @@ async function searchGuided(
   const pinned = pin === undefined ? undefined : scheduleOf(pin, kept);
   const search = new Search({
     seed,
-    stormMs,
+    faultPhaseMs,
     hasShortRuns: common.protocol.hasShortRuns,
     kept: [...(pinned ? [pinned] : []), ...firstSeeds.map((first) => ({ seed: first })), ...kept],
   });

@@ -5,7 +5,7 @@ import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import { isLong } from '../../../../long.ts';
 import { Pins } from '../../../../pinned-seeds.ts';
 import type { PlantedBug } from './planted-bugs.ts';
-import searchForBug, { type PinnedRun, STORM_MS, soughtBugsOf } from './runs-until-found.ts';
+import searchForBug, { FAULT_PHASE_MS, type PinnedRun, soughtBugsOf } from './runs-until-found.ts';
 
 /** Number of runs after which a planted bug counts as not found. */
 const RUNS_MAX = 1000;
@@ -40,7 +40,7 @@ async function seek(
   expect(found, `in ${RUNS_MAX} runs`).to.not.equal(undefined);
   // A TypeError would mean that the code which plants the bug is itself broken.
   expect(found!.failure.stack).to.not.match(/^TypeError/);
-  const withoutBug = { stormMs: STORM_MS, ...experiment, instruments: [] };
+  const withoutBug = { faultPhaseMs: FAULT_PHASE_MS, ...experiment, instruments: [] };
   const { failure } = await examine({ ...withoutBug, ...completed(found!.schedule) });
   expect(failure?.message, 'without the bug').to.equal(undefined);
   if (!isLong) pins.update(what, found!.pin);

@@ -2,7 +2,7 @@ import { type Common, examineSchedule } from '../../../../../src/tools/simulatio
 import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
 import type { Failure } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import type { PlantedBug } from './planted-bugs.ts';
-import { STORM_MS } from './runs-until-found.ts';
+import { FAULT_PHASE_MS } from './runs-until-found.ts';
 
 interface TimedSearch {
   /** The processor time until the first failure, or infinity if the search has found none. */
@@ -13,11 +13,15 @@ interface TimedSearch {
 /** Searches for a planted bug, without kept runs, for up to `secondsMax` of processor time. */
 export async function timeSearch(bug: PlantedBug, seed: number, secondsMax: number): Promise<TimedSearch> {
   using _patch = bug.patch?.();
-  const common: Common = { stormMs: STORM_MS, ...bug.experiment };
+  const common: Common = { faultPhaseMs: FAULT_PHASE_MS, ...bug.experiment };
   const startedAt = processorSeconds();
   let result: TimedSearch = { seconds: Number.POSITIVE_INFINITY };
   await runSearch({
-    search: new Search({ seed, stormMs: common.stormMs!, hasShortRuns: common.protocol.hasShortRuns }),
+    search: new Search({
+      seed,
+      faultPhaseMs: common.faultPhaseMs!,
+      hasShortRuns: common.protocol.hasShortRuns,
+    }),
     examine: (schedule) => examineSchedule(common, schedule),
     onExamined({ failure }) {
       const seconds = processorSeconds() - startedAt;

@@ -8,7 +8,7 @@ export async function traceOf(protocol: SimulatedProtocolName, seed: number): Pr
   const result = await experiment({
     protocol: SIMULATED_PROTOCOLS[protocol],
     seed,
-    stormMs: 600,
+    faultPhaseMs: 600,
     trace: (record) => lines.push(JSON.stringify(record)),
   });
   lines.push(JSON.stringify(result));

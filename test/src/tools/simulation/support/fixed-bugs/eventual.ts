@@ -145,13 +145,13 @@ export const FIXED_EVENTUAL_BUGS: readonly FixedBug[] = [
         (args, original) => original(args) || args.context.sync?.waitedMs >= 1000,
       ),
     ),
-    tuning: { nodes: 2, faults: { delay: 1 }, stormMs: 100 },
+    tuning: { nodes: 2, faults: { delay: 1 }, faultPhaseMs: 100 },
   },
   {
     what: 'moved client blocks other clients: its calls wait in the queue of its previous server',
     protocol: 'eventual',
     patch: advanceOnAnyServer,
-    tuning: { nodes: 2, stormMs: 100 },
+    tuning: { nodes: 2, faultPhaseMs: 100 },
   },
   {
     what: 'concurrent deletes stay forever: a tombstone with a sibling is never removed',

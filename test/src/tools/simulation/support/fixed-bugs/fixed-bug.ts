@@ -11,5 +11,5 @@ export interface FixedBug {
   /** Plants the bug in a class, for the whole thread, until the result is disposed. */
   readonly patch?: () => Disposable;
   /** Makes the test suite find the bug sooner. `time-fixed-bugs.ts` measures the search without this help. */
-  readonly tuning?: Pick<ExperimentOptions, 'faults' | 'settings' | 'nodes' | 'stormMs'>;
+  readonly tuning?: Pick<ExperimentOptions, 'faults' | 'settings' | 'nodes' | 'faultPhaseMs'>;
 }

@@ -15,7 +15,7 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
     tuning: { nodes: 3, faults: { amnesia: 2, crash: 1 } },
     instrument: forPaxos((program) => {
       replaceAction(program, 'leader', 'startScout', (args, original) => {
-        args.context.life = 0;
+        args.context.acceptorIncarnation = 0;
         return original(args);
       });
     }),
@@ -24,7 +24,7 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
     what: 'a repaired node never counts, because it keeps a lower incarnation than another node has recorded',
     protocol: 'paxos',
     tuning: { nodes: 5, faults: { 'repeated-amnesia': 6, volatile: 0, amnesia: 0 } },
-    instrument: forPaxos((program) => replaceAction(program, 'acceptor', 'compareLives', () => [])),
+    instrument: forPaxos((program) => replaceAction(program, 'acceptor', 'compareIncarnations', () => [])),
   },
   {
     what: 'full acceptors never fill a gap',

@@ -105,7 +105,7 @@ function repairBySnapshot(settings: Readonly<Record<string, number>>): NonNullab
     faults: { bandwidth: 1, volatile: 0 },
     settings: { snapshotIdleMs: 2000, ...settings },
     nodes: 3,
-    stormMs: 100,
+    faultPhaseMs: 100,
   };
 }
 
@@ -138,6 +138,6 @@ export const FIXED_REPLICATION_BUGS: readonly FixedBug[] = [
     what: 'slow client never gets a session: each retry has a new nonce, and earlier responses are ignored',
     protocol: 'raft',
     patch: renameRetriedOpen,
-    tuning: { faults: { bandwidth: 1, members: 0 }, nodes: 1, stormMs: 100 },
+    tuning: { faults: { bandwidth: 1, members: 0 }, nodes: 1, faultPhaseMs: 100 },
   },
 ];

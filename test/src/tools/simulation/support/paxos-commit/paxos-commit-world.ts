@@ -99,7 +99,7 @@ export class PaxosCommitWorld implements AsyncDisposable {
       nodes: this.nodes,
       seed,
       program: this.#program.reference,
-      onLife: ({ event, node }) => {
+      onIncarnation: ({ event, node }) => {
         if (event === 'crash') this.#tentative.crashed(node);
       },
       ...(network === undefined ? {} : { network }),

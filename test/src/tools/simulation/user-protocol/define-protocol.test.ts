@@ -15,7 +15,7 @@ function run(changes: Partial<ProtocolDefinition>, faults = {}) {
   return experiment({
     protocol: defineProtocol({ ...definition, ...changes }),
     seed: 1,
-    stormMs: 200,
+    faultPhaseMs: 200,
     faults,
   });
 }

@@ -2,9 +2,9 @@ import { types } from 'node:util';
 import type { NodeState } from '../../../../actors/core/node.ts';
 import type { ProgramContext } from '../../../../actors/core/program.ts';
 import { classNameOf, isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { BadProtocolError } from '../../simulation/own-protocol/mistakes.ts';
+import { BadProtocolError } from '../../simulation/user-protocol/mistakes.ts';
 import { roundedMs } from '../nodes/identity.ts';
-import type { StateCopy } from '../small-protocol.ts';
+import type { StateCopy } from '../protocol-model.ts';
 
 /** Copies the states of a user's nodes, and rejects the values that may hide state from a comparison. */
 export class StateCopies {

@@ -21,11 +21,11 @@ import {
   checkLinearizability,
 } from '../../checks/linearizability/linearizability.ts';
 import { textOf, toValue } from '../../checks/values.ts';
-import { READS } from '../../simulation/own-protocol/call-recorder.ts';
-import type { ClientOperation, ProtocolDefinition } from '../../simulation/own-protocol/definition.ts';
-import { BadProtocolError, located, userLocationOf } from '../../simulation/own-protocol/mistakes.ts';
+import { READS } from '../../simulation/user-protocol/call-recorder.ts';
+import type { ClientOperation, ProtocolDefinition } from '../../simulation/user-protocol/definition.ts';
+import { BadProtocolError, located, userLocationOf } from '../../simulation/user-protocol/mistakes.ts';
 import { showMessage } from '../counterexamples/node-actions.ts';
-import { clientOf, type SmallOperation } from '../small-protocol.ts';
+import { clientOf, type ModelOperation } from '../protocol-model.ts';
 
 const OPERATION = required(
   optionsOf<ClientOperation>({
@@ -100,7 +100,7 @@ export class ClientOperations {
   }
 
   /** Returns the first `count` operations. */
-  first(count: number): SmallOperation[] {
+  first(count: number): ModelOperation[] {
     if (count > this.all.length)
       throw new BadOptionError(
         'operations',
@@ -110,7 +110,7 @@ export class ClientOperations {
     return this.all.slice(0, count).map((operation, index) => this.#adapt(operation, index));
   }
 
-  /** Implements `OwnProtocol.draw`. */
+  /** Implements `UserProtocolModel.draw`. */
   draw(calls: readonly (Call<AnyAction> | undefined)[]): string {
     const recorder = new HistoryRecorder();
     const events = calls.flatMap((call, process) => {
@@ -131,8 +131,8 @@ export class ClientOperations {
     return drawing.replace(/^line \S+ /gm, '');
   }
 
-  #adapt({ to, message, call, result }: ClientOperation, index: number): SmallOperation {
-    const operation: SmallOperation = {
+  #adapt({ to, message, call, result }: ClientOperation, index: number): ModelOperation {
+    const operation: ModelOperation = {
       name: showMessage(message),
       role: to.slice(to.indexOf('/') + 1),
       of: to.includes('/') ? [nodeOf(to as Address)] : this.#nodes,

@@ -16,16 +16,16 @@ import { Frames } from './frames.ts';
 import { Liveness } from './liveness/liveness.ts';
 import { Coverage } from './nodes/coverage.ts';
 import { NodeStates } from './nodes/node-states.ts';
-import type { Tracked } from './own/tracked.ts';
-import type { LoadNode, SmallOperation, SmallProtocol } from './small-protocol.ts';
+import type { LoadNode, ModelOperation, ProtocolModel } from './protocol-model.ts';
 import { StateChecks } from './state-checks.ts';
+import type { Tracked } from './user-protocol/tracked.ts';
 import { type Next, World } from './world.ts';
 import type { WorldEvent } from './world-events.ts';
 import type { WorldState } from './world-state.ts';
 import { hasFaults, NO_COUNTS } from './world-state.ts';
 
-export interface SmallWorldOptions {
-  readonly protocol: SmallProtocol;
+export interface ClusterModelOptions {
+  readonly protocol: ProtocolModel;
   readonly nodes: number;
   readonly operations: number;
   readonly instruments: readonly Instrument[];
@@ -40,10 +40,10 @@ export interface SmallWorldOptions {
 const FIRST_FRAMES_MAX = 10_000;
 
 /** A small cluster with its clients, and the initial state of the exploration. */
-export interface SmallWorld {
-  readonly protocol: SmallProtocol;
+export interface ClusterModel {
+  readonly protocol: ProtocolModel;
   readonly names: readonly string[];
-  readonly operations: readonly SmallOperation[];
+  readonly operations: readonly ModelOperation[];
   readonly frames: Frames;
   readonly nodes: NodeStates;
   readonly world: World;
@@ -60,16 +60,16 @@ export interface SmallWorld {
  * Starts the nodes and prepares them for the exploration.
  * @throws Violation if an invariant is violated during the setup.
  */
-export async function createSmallWorld(options: SmallWorldOptions): Promise<SmallWorld> {
+export async function createClusterModel(options: ClusterModelOptions): Promise<ClusterModel> {
   const { protocol, instruments, isTraced, tracked } = options;
-  const { own } = protocol;
+  const { user } = protocol;
   const names = Array.from({ length: options.nodes }, (_, node) => String(node));
   const operations = protocol.operations(options.operations, names);
   const claims = new ClaimCollector();
   const frames = new Frames();
   const coverage = new Coverage();
   const loadNode =
-    own?.load ?? nodeLoader(protocol.program(names), [...instruments, ...protocol.claims(claims.claim)]);
+    user?.load ?? nodeLoader(protocol.program(names), [...instruments, ...protocol.claims(claims.claim)]);
   const load: LoadNode = async (context) => {
     const program = await loadNode(context);
     coverage.declare(program?.roles);
@@ -88,12 +88,12 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
     isTraced,
   });
   const clients = new ClientHistories(operations, frames, tracked);
-  const shared = { names, operations, frames, nodes, facts, clients, claims: new ClaimSets(), own };
-  const checks = own && new StateChecks(own, frames, tracked);
+  const shared = { names, operations, frames, nodes, facts, clients, claims: new ClaimSets(), user };
+  const checks = user && new StateChecks(user, frames, tracked);
   const liveness = new Liveness({ world: new World(shared), nodes, frames, checks }, protocol);
-  const world = new World({ ...shared, checks, liveness, coverage, assumes: own?.assumes });
+  const world = new World({ ...shared, checks, liveness, coverage, assumes: user?.assumes });
   let start = stateOrThrow((await world.start())!);
-  if (own === undefined) start = await settled(world, start);
+  if (user === undefined) start = await settled(world, start);
   for (const { role, client, message } of protocol.prepare(options.operations)) {
     const frame = frames.numberOfMessage(`${names[0]!}/${role}`, client, message);
     const step = await nodes.step(start.nodes[0]!, { kind: 'frame', frame, from: CLIENTS });
@@ -102,7 +102,7 @@ export async function createSmallWorld(options: SmallWorldOptions): Promise<Smal
   for (const event of options.after) start = stateOrThrow(await afterSaved(world, start, event));
   // Setup events do not count toward the bounds.
   start = { ...start, ...NO_COUNTS, hasOtherFaults: hasFaults(start) };
-  const isFresh = own !== undefined && options.after.length === 0;
+  const isFresh = user !== undefined && options.after.length === 0;
   return { protocol, names, operations, frames, nodes, world, liveness, checks, coverage, start, isFresh };
 }
 

@@ -9,7 +9,7 @@ import {
   experiment,
   exploreSmallWorld,
   type ProtocolDefinition,
-  replaySmallWorld,
+  replayModel,
   Violation,
 } from 'synod/simulation';
 import type { Any } from '../../../durable/functions/harness.ts';
@@ -78,14 +78,14 @@ export async function expectLoop(
   // Invariants that remember see a state again when it recurs.
   const protocol = changed(original, { invariants: () => ({ look }) });
   const afterLaps = async (laps: number) => {
-    await replaySmallWorld({ protocol }, [...before, ...Array(laps).fill(loop).flat()]);
+    await replayModel({ protocol }, [...before, ...Array(laps).fill(loop).flat()]);
     return seen;
   };
   const start = await afterLaps(0);
   for (const laps of [1, 3]) expect(await afterLaps(laps)).to.deep.equal(start);
   if (loop!.length > 0) return;
   expect(start.messages).to.deep.equal([]);
-  expect(await replaySmallWorld({ protocol }, [...before, { kind: 'pass' }]).catch(String)).to.include(
+  expect(await replayModel({ protocol }, [...before, { kind: 'pass' }]).catch(String)).to.include(
     'is not possible',
   );
 }

@@ -6,9 +6,9 @@ import type { KeepsDone } from '../../../actors/core/world.ts';
 import type { Call } from '../checks/linearizability/calls.ts';
 import type { AnyAction } from '../checks/linearizability/linearizability.ts';
 import type { Action } from '../checks/linearizability/sequential-models.ts';
-import type { ClusterSource } from '../simulation/own-protocol/cluster-states.ts';
-import type { Assumptions } from '../simulation/own-protocol/definition.ts';
 import type { SimulatedProtocol } from '../simulation/system.ts';
+import type { ClusterSource } from '../simulation/user-protocol/cluster-states.ts';
+import type { Assumptions } from '../simulation/user-protocol/definition.ts';
 import type { Violation } from '../simulation/violation.ts';
 import type { DiskListener } from '../simulation/watch/disk-watch.ts';
 import type { Instrument } from '../simulation/watch/instrumented-program.ts';
@@ -17,7 +17,7 @@ import type { Judging } from './facts.ts';
 import type { StateDescription } from './nodes/identity.ts';
 
 /** Describes a protocol to the model checker: its program, its client operations and its invariants. */
-export interface SmallProtocol extends StateDescription {
+export interface ProtocolModel extends StateDescription {
   /** The name used on the command line. */
   readonly name: string;
   /**
@@ -48,9 +48,9 @@ export interface SmallProtocol extends StateDescription {
   view?(state: NodeState, node: string): unknown;
   readonly settle?: Settle;
   /** Set by the adapter for a protocol from `defineProtocol`. */
-  readonly own?: OwnProtocol;
+  readonly user?: UserProtocolModel;
   /** Returns the client operations, in the order in which they start. */
-  operations(count: number, nodes: readonly string[]): readonly SmallOperation[];
+  operations(count: number, nodes: readonly string[]): readonly ModelOperation[];
 }
 
 /** The forms that the faults within the bounds may take. */
@@ -82,8 +82,8 @@ export interface StateCopy extends NodeState {
  * The parts of a user's protocol. The model checker assumes nothing about such roles: it compares every field,
  * counts every timer, and explores the first messages too.
  */
-export interface OwnProtocol {
-  /** Builds the program of a node, instead of {@link SmallProtocol.program}. */
+export interface UserProtocolModel {
+  /** Builds the program of a node, instead of {@link ProtocolModel.program}. */
   readonly load: LoadNode;
   /** Runs the code of roles, and throws if it has a mistake. */
   run(code: () => void): void;
@@ -122,11 +122,11 @@ export interface OwnProtocol {
   /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
   draw(calls: readonly (Call<AnyAction> | undefined)[]): string;
   /** Returns the limits of a finished exploration that its bounds do not show. */
-  caveats(unanswered: readonly SmallOperation[]): readonly string[];
+  caveats(unanswered: readonly ModelOperation[]): readonly string[];
 }
 
 /**
- * Takes the {@link SmallProtocol.view} of each node. Returns the result of a read if all nodes have settled,
+ * Takes the {@link ProtocolModel.view} of each node. Returns the result of a read if all nodes have settled,
  * or otherwise the reason why they have not.
  * @throws Violation if the nodes can never settle.
  */
@@ -140,7 +140,7 @@ export interface Asked {
 }
 
 /** An operation that a client may start at any time. */
-export interface SmallOperation extends Asked {
+export interface ModelOperation extends Asked {
   /** The name shown to users, for example `write 1`. */
   readonly name: string;
   /**
@@ -172,5 +172,5 @@ export function clientOf(index: number): Address {
 
 /** A protocol with a hand-written model. The model checker derives the model of any other from its `defineProtocol`. */
 export interface ModelledProtocol extends SimulatedProtocol {
-  readonly model: SmallProtocol;
+  readonly model: ProtocolModel;
 }

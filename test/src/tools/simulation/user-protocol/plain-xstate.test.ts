@@ -96,7 +96,7 @@ describe('a generated role', () => {
         .flatMap((state) => [state, ...Object.values(state.states)])
         .map(({ path }) => path.join('.'));
       expect(neverEntered.subject ?? []).to.have.members(all.filter((path) => !entered.has(path)));
-      await experiment({ protocol, seed, stormMs: 100 });
+      await experiment({ protocol, seed, faultPhaseMs: 100 });
     }
     expect([...statuses]).to.have.members(['active', 'done']);
   });

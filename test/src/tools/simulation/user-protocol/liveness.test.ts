@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { expect } from 'chai';
 import { send } from 'synod/runtime';
-import { type ClusterState, replaySmallWorld } from 'synod/simulation';
+import { type ClusterState, replayModel } from 'synod/simulation';
 import { createMachine } from 'xstate';
-import { traceSmallWorld } from '../../../../../src/tools/model-checker/explore.ts';
+import { traceModel } from '../../../../../src/tools/model-checker/explore.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import type { Any } from '../../../durable/functions/harness.ts';
 import { does, store } from './classics.ts';
@@ -54,8 +54,8 @@ describe('eventually', () => {
       const result = await explore(protocol);
       const { events, story } = result.found!;
       await expectLoop(protocol, result, ['peer']);
-      expect(await replaySmallWorld({ protocol }, JSON.parse(JSON.stringify(events)))).to.deep.equal(story);
-      expect(Object((await traceSmallWorld({ protocol }, events)).outcome).message).to.include(ending);
+      expect(await replayModel({ protocol }, JSON.parse(JSON.stringify(events)))).to.deep.equal(story);
+      expect(Object((await traceModel({ protocol }, events)).outcome).message).to.include(ending);
     });
 
   it('lets timers fire although messages never stop, and beyond their bound', async () => {

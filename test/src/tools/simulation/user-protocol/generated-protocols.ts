@@ -15,8 +15,8 @@ import { createMachine, enqueueActions } from 'xstate';
 import { CLIENTS } from '../../../../../actors/core/host.ts';
 import type { TraceRecord } from '../../../../../actors/core/inspection/trace.ts';
 import { type Random, TURN_STEPS } from '../../../../../actors/core/world.ts';
-import { ProgramSystem } from '../../../../../src/tools/simulation/own-protocol/program-system.ts';
 import { pick } from '../../../../../src/tools/simulation/pick.ts';
+import { ProgramSystem } from '../../../../../src/tools/simulation/user-protocol/program-system.ts';
 import { protocolOf } from './given-program.ts';
 
 const NODES = ['0', '1'];

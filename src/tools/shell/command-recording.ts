@@ -12,14 +12,14 @@ import { dialectOf, parseScenario, type Scenario } from '../scenario/scenario.ts
 import { ScriptWriter, type TypedCommand } from './script-writer.ts';
 import type { LineContext } from './shell.ts';
 
-/** A pipe can bring any amount of commands, and an experiment keeps them in memory. */
+/** A pipe can bring any amount of commands, and a recording keeps them in memory. */
 const LIMITS = { commands: 100_000, characters: 32 * 1024 * 1024 };
 const OMISSIONS_SHOWN_MAX = 20;
 
 /** Scripts lack these commands, which change the leader or the members. */
 const CHANGING = ['add', 'fail', 'remove', 'replace', 'transfer'];
 
-export interface ExperimentOptions {
+export interface CommandRecordingOptions {
   readonly protocol: ProtocolKind;
   /** The path or URL of a user's protocol. */
   readonly module: string;
@@ -34,12 +34,12 @@ class NotSavedError extends SynodError {
 }
 
 /** Remembers the commands that were typed at a prompt, and saves them as a scenario. */
-export class Experiment {
-  readonly #options: ExperimentOptions;
+export class CommandRecording {
+  readonly #options: CommandRecordingOptions;
   readonly #commands: TypedCommand[] = [];
   #characters = 0;
 
-  constructor(options: ExperimentOptions) {
+  constructor(options: CommandRecordingOptions) {
     this.#options = options;
   }
 
@@ -130,10 +130,10 @@ function scriptFileOf(name: string): string {
   throw new LineError('the name of a scenario ends with .test, as in "save experiment.test"');
 }
 
-function headingsOf({ protocol, module }: ExperimentOptions, file: string): string[] {
+function headingsOf({ protocol, module }: CommandRecordingOptions, file: string): string[] {
   if (protocol !== 'module') return [`# protocol: ${protocol}`];
   const path = relative(dirname(file), pathOf(module) ?? resolve(module));
-  const prefix = isAbsolute(path) || path.startsWith(`..${sep}`) ? '' : './';
+  const prefix = isAbsolute(path) || path.startsWith(`..${sep}`) ? '' : './/';
   return [`# protocol: ${prefix}${path.replaceAll(sep, '/')}`];
 }
 

@@ -1,5 +1,5 @@
 /*
- * A transaction is undecided for only a few milliseconds, so random faults seldom meet it in that state. These strikes
+ * A transaction is undecided for only a few milliseconds, so random faults seldom meet it in that state. These injections
  * keep it there while a second thing goes wrong. They aim at the first node, which is always or usually the leader.
  */
 import type { Injector } from '../../tools/simulation/faults/fault.ts';
@@ -9,7 +9,7 @@ import type { System } from '../../tools/simulation/system.ts';
 import { attempt } from './operator.ts';
 import type { WatchedTransactions } from './watched-transactions.ts';
 
-export function commitStrikes(world: WatchedTransactions, faults: Strengths): System['strikes'] {
+export function commitInjections(world: WatchedTransactions, faults: Strengths): System['injections'] {
   const { cut = 0, disconnect = 0 } = faults;
   return {
     cut: [[cut, async (injector) => splitVotes(world, injector)]],

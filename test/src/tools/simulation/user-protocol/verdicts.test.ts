@@ -31,7 +31,7 @@ describe('the verdict on a protocol', () => {
 
   it('counts no injected fault if the protocol allows none', async () => {
     const protocol = define({ on: { go: does((_context, event) => ok(event)) } });
-    expect((await experiment({ protocol, seed: 1 })).struck).to.equal(0);
+    expect((await experiment({ protocol, seed: 1 })).injected).to.equal(0);
   });
 
   it('keeps the results so far if the time ends during a long fair run', async () => {

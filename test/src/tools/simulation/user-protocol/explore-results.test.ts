@@ -6,9 +6,9 @@ import {
   exploreProtocol,
   exploreSmallWorld,
   type ProtocolDefinition,
-  replaySmallWorld,
+  replayModel,
 } from 'synod/simulation';
-import { traceSmallWorld } from '../../../../../src/tools/model-checker/explore.ts';
+import { traceModel } from '../../../../../src/tools/model-checker/explore.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import type { Any } from '../../../durable/functions/harness.ts';
@@ -82,8 +82,8 @@ describe('a counterexample', () => {
         const { story, events } = (await exploreSmallWorld(settings)).found!;
         expect(story.lines.join('\n')).to.include(text);
         expect(story.lines.at(-1)).to.match(/peer sets n: \d → 2/);
-        expect(await replaySmallWorld({ protocol }, JSON.parse(JSON.stringify(events)))).to.deep.equal(story);
-        expect((await traceSmallWorld({ protocol }, events)).outcome).to.include({ invariant: 'small' });
+        expect(await replayModel({ protocol }, JSON.parse(JSON.stringify(events)))).to.deep.equal(story);
+        expect((await traceModel({ protocol }, events)).outcome).to.include({ invariant: 'small' });
         if (bound)
           expect(await exploreSmallWorld({ ...settings, [bound]: 0 })).to.include({
             isWhole: true,
@@ -218,7 +218,7 @@ describe('the simulator', () => {
       await experiment({
         protocol: define(counting, { faults: [fault] }),
         seed: 1,
-        stormMs: 0,
+        faultPhaseMs: 0,
         trace: ({ event }) => void events.add(event),
       });
       expect(events.has('crash')).to.equal(fault === 'bomb');

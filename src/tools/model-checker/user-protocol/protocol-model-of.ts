@@ -6,20 +6,20 @@ import type { KeepsDone } from '../../../../actors/core/world.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
 import type { AnyAction } from '../../checks/linearizability/linearizability.ts';
-import { tolerates } from '../../simulation/own-protocol/assumptions.ts';
-import type { ClusterSource } from '../../simulation/own-protocol/cluster-states.ts';
-import { ClusterStates } from '../../simulation/own-protocol/cluster-states.ts';
-import { CodeNotes } from '../../simulation/own-protocol/code-notes.ts';
-import type { Assumptions, ProtocolDefinition } from '../../simulation/own-protocol/definition.ts';
-import { BadProtocolError, located, userLocationOf } from '../../simulation/own-protocol/mistakes.ts';
+import { tolerates } from '../../simulation/user-protocol/assumptions.ts';
+import type { ClusterSource } from '../../simulation/user-protocol/cluster-states.ts';
+import { ClusterStates } from '../../simulation/user-protocol/cluster-states.ts';
+import { CodeNotes } from '../../simulation/user-protocol/code-notes.ts';
+import type { Assumptions, ProtocolDefinition } from '../../simulation/user-protocol/definition.ts';
+import { BadProtocolError, located, userLocationOf } from '../../simulation/user-protocol/mistakes.ts';
 import {
   hasEventually,
   holdsIn,
   invariantChecker,
   unmetIn,
-} from '../../simulation/own-protocol/properties.ts';
-import { Recipients } from '../../simulation/own-protocol/recipients.ts';
-import { UnseededWatch } from '../../simulation/own-protocol/unseeded.ts';
+} from '../../simulation/user-protocol/properties.ts';
+import { Recipients } from '../../simulation/user-protocol/recipients.ts';
+import { UnseededWatch } from '../../simulation/user-protocol/unseeded.ts';
 import type { Violation } from '../../simulation/violation.ts';
 import {
   applyInstruments,
@@ -28,12 +28,12 @@ import {
   type Instrument,
 } from '../../simulation/watch/instrumented-program.ts';
 import type {
-  OwnProtocol,
+  ModelOperation,
   PossibleFaults,
-  SmallOperation,
-  SmallProtocol,
+  ProtocolModel,
   StateCopy,
-} from '../small-protocol.ts';
+  UserProtocolModel,
+} from '../protocol-model.ts';
 import { changedFields } from './changed-fields.ts';
 import { ClientOperations } from './client-operations.ts';
 import { RealTimerWatch } from './real-timers.ts';
@@ -68,18 +68,18 @@ export function defaultBoundsOf(
 }
 
 /** Describes a protocol from `defineProtocol` for one exploration. */
-export function smallProtocolOf(
+export function protocolModelOf(
   definition: ProtocolDefinition,
   nodes: number,
   instruments: readonly Instrument[],
   readsTime: boolean,
-): SmallProtocol {
-  const own = new UserProtocol(definition, namesOf(nodes), instruments, readsTime);
+): ProtocolModel {
+  const user = new UserProtocol(definition, namesOf(nodes), instruments, readsTime);
   return {
     name: definition.name,
-    own,
+    user,
     program: () => referenceTo(definition),
-    operations: (count) => own.operations(count),
+    operations: (count) => user.operations(count),
     // The copies of states already count times from the present.
     moments: [],
     describe: (object) => (types.isDate(object) ? ['date', object.getTime()] : undefined),
@@ -90,14 +90,14 @@ export function smallProtocolOf(
   };
 }
 
-class UserProtocol implements OwnProtocol {
+class UserProtocol implements UserProtocolModel {
   readonly remembers: boolean;
   readonly faults: PossibleFaults;
   readonly assumes: Assumptions;
   readonly keepsDone: KeepsDone;
   readonly hasEventually: boolean;
   readonly deadlockFree: boolean;
-  readonly constraint: OwnProtocol['constraint'];
+  readonly constraint: UserProtocolModel['constraint'];
   readonly unreached: Set<string>;
   readonly #definition: ProtocolDefinition;
   readonly #nodes: readonly string[];
@@ -151,7 +151,7 @@ class UserProtocol implements OwnProtocol {
     return this.readsTime && this.#definition.times === undefined;
   }
 
-  operations(count: number): SmallOperation[] {
+  operations(count: number): ModelOperation[] {
     const operations = this.#operations.first(count);
     this.hasAllOperations = count === this.#operations.all.length;
     for (const { to, message } of this.#operations.all.slice(0, count))
@@ -240,7 +240,7 @@ class UserProtocol implements OwnProtocol {
     return this.#operations.draw(calls);
   }
 
-  caveats(unanswered: readonly SmallOperation[]): string[] {
+  caveats(unanswered: readonly ModelOperation[]): string[] {
     const doubt = this.#recipients.check();
     const { invariants = {}, model } = this.#definition;
     const checksNothing =

@@ -1,4 +1,4 @@
-import { userLocationOf } from '../../simulation/own-protocol/mistakes.ts';
+import { userLocationOf } from '../../simulation/user-protocol/mistakes.ts';
 
 /** Detects calls of user code to `setTimeout` and `setInterval`, until it is disposed. */
 export class RealTimerWatch implements Disposable {

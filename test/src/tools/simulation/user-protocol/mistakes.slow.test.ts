@@ -62,7 +62,7 @@ describe("the reports about a user's protocol", () => {
 
   it('include the notes of the simulator, and name the requested faults that it omits', () => {
     const module = fileURLToPath(
-      new URL('dist/test/src/tools/simulation/own-protocol/unkept-commit.js', ROOT),
+      new URL('dist/test/src/tools/simulation/user-protocol/unkept-commit.js', ROOT),
     );
     const { status, text } = synod(
       'simulate',

@@ -1,3 +1,0 @@
-import { stormHash } from './ping-host.ts';
-
-console.log(await stormHash(Number(process.argv[2])));
