@@ -83,7 +83,7 @@ export interface Host extends AsyncDisposable {
   /** The pseudo node name of this host's clients. Defaults to {@link CLIENTS}. */
   readonly clients?: string;
   /** The names of removed nodes. Available once the host is open. */
-  readonly former: readonly string[];
+  readonly removedNodes: readonly string[];
   /** The cluster id and node ids of a cluster whose nodes run in several processes. */
   readonly roster?:
     | { readonly cluster: string; readonly nodes: Readonly<Record<string, string>> }

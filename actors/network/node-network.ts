@@ -181,7 +181,7 @@ export class NodeNetwork {
     for (const client of this.#clients.values()) client.flush();
   }
 
-  /** Tells the clients why the node is about to stop, so that their calls can name the cause. */
+  /** Notifies the clients of why the node is about to stop, so that their calls can name the cause. */
   announceFailure({ message, code }: PackedError): void {
     for (const client of this.#clients.values()) {
       client.send(packHandshake({ synod: 'refusal', reason: message, code }));

@@ -7,7 +7,7 @@ import type { Cancel } from '../core/world.ts';
 
 /*
  * The timers of Node.js, unaffected by a test's fake timers. Calls would otherwise wait for a clock that
- * nobody advances. The functions are captured on import, which covers fakes that are installed later. Fakes
+ * no test advances. The functions are captured on import, which covers fakes that are installed later. Fakes
  * that are already installed are bypassed.
  */
 

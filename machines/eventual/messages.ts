@@ -116,8 +116,8 @@ export type PeerMessage =
 
 // Messages between the routers of two nodes.
 
-/** A heartbeat. `heard` lists the servers from which the sender has recently received a heartbeat. */
-export type Hello = FromServer & { readonly type: 'hello'; readonly heard: readonly number[] };
+/** A heartbeat. `receivedFrom` lists the servers from which the sender has recently received a heartbeat. */
+export type Hello = FromServer & { readonly type: 'hello'; readonly receivedFrom: readonly number[] };
 /** Link-state advertisements. */
 export type LinkStates = FromServer & {
   readonly type: 'linkStates';
@@ -220,10 +220,10 @@ export function isPeerMessage(message: Message): message is PeerMessage {
 export function isRouterMessage(message: Message): message is Hello | LinkStates | Forward {
   if (!hasSender(message)) return false;
   const fields: Fields = { ...message };
-  const { heard, states, to, hops, message: inner } = fields;
+  const { receivedFrom, states, to, hops, message: inner } = fields;
   switch (message.type) {
     case 'hello':
-      return isServers(heard);
+      return isServers(receivedFrom);
     case 'linkStates':
       return Array.isArray(states) && states.every(isLinkState);
     case 'forward':

@@ -115,8 +115,13 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
             /** Completes the groups recovered so far, so that acceptors can drop their slots. */
             full: {
               entry: 'concludeFound',
-              initial: 'told',
-              states: { told: { entry: 'sendFloor', after: { retryMs: { target: 'told', reenter: true } } } },
+              initial: 'sendingFloor',
+              states: {
+                sendingFloor: {
+                  entry: 'sendFloor',
+                  after: { retryMs: { target: 'sendingFloor', reenter: true } },
+                },
+              },
               always: { guard: 'haveRoom', target: 'accepting', actions: 'proposeRecovered' },
             },
           },

@@ -145,7 +145,7 @@ export type Applied = {
   /** The last slot that the replica has applied durably. */
   readonly durable: Slot;
   /** The number of other replicas that have sent their progress since the last report. */
-  readonly heard: number;
+  readonly activePeers: number;
 };
 
 // Messages from commanders to replicas, and between replicas.

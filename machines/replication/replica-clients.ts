@@ -85,7 +85,7 @@ export const actions = {
   holdQuery({ context, event }: ReplicaArguments): Effect[] {
     assertReplicaEvent(event, 'query');
     if (hasTooManyQueries(context)) return [reject(event.from)];
-    const query: WaitingQuery = { client: event.from, id: event.id, questions: event.questions };
+    const query: WaitingQuery = { client: event.from, id: event.id, queries: event.queries };
     if (event.linearizable) return confirmFirst(context, query);
     context.heldQueries.push(query);
     return [];
@@ -93,7 +93,7 @@ export const actions = {
 
   answerOrConfirm({ context, event }: ReplicaArguments): Effect[] {
     assertReplicaEvent(event, 'query');
-    const query: WaitingQuery = { client: event.from, id: event.id, questions: event.questions };
+    const query: WaitingQuery = { client: event.from, id: event.id, queries: event.queries };
     if (!event.linearizable) return answer(query, context.state);
     if (hasTooManyQueries(context)) return [reject(event.from)];
     return confirmFirst(context, query);

@@ -30,7 +30,7 @@ export type WriteStore = { readonly type: 'writeStore' };
 // log or a client making a backup.
 
 /**
- * Tells apart the snapshots of one index, whose pieces must not be mixed. Their records differ before, during and after
+ * Distinguishes the snapshots of one index, whose pieces must not be mixed. Their records differ before, during and after
  * a replay of deferred operations, and after a restore.
  */
 export type SnapshotVariant = { readonly variant: number };

@@ -32,7 +32,7 @@ export interface WatchdogInput {
   /** Stops the server in any state, including during startup, and resolves when it has exited. */
   readonly stopServer: (server: number) => Promise<void>;
   /** Called with each report. */
-  readonly tell: (report: WatchdogReport) => void;
+  readonly onReport: (report: WatchdogReport) => void;
   readonly settings?: Partial<WatchdogSettings>;
 }
 
@@ -75,10 +75,10 @@ export const watchdog: Statechart<WatchdogContext, WatchdogEvent, WatchdogInput>
   types: {} as { context: WatchdogContext; events: WatchdogEvent; input: WatchdogInput },
   actors: { serving },
   actions: {
-    reportRunning: ({ context: { server, tell } }) => tell({ type: 'running', server }),
-    reportStopped: ({ context: { server, tell } }) => tell({ type: 'stopped', server }),
-    reportFailed: ({ context: { server, tell, error, backOffMs } }) =>
-      tell({ type: 'failed', server, error, againMs: backOffMs }),
+    reportRunning: ({ context: { server, onReport } }) => onReport({ type: 'running', server }),
+    reportStopped: ({ context: { server, onReport } }) => onReport({ type: 'stopped', server }),
+    reportFailed: ({ context: { server, onReport, error, backOffMs } }) =>
+      onReport({ type: 'failed', server, error, againMs: backOffMs }),
     noteEnd: assign(({ event }) => {
       assertEvent(event, 'ended');
       return { error: event.error };

@@ -5,8 +5,8 @@ import { NoSuchNodeError } from '../../actors/support/errors.ts';
 import type {
   Answer,
   Answers,
+  ApplicationQuery,
   Query,
-  Question,
 } from '../../machines/replication/sessions/client-messages.ts';
 import { partsBySize, sizeMark } from '../../machines/shared/limits.ts';
 import { ClosedError, type RefusedError, type Unanswered } from '../errors.ts';
@@ -127,7 +127,7 @@ export class Queries implements GatewayUser {
     for (const calls of [...batched, ...this.#waiting]) calls.rejectRest(() => new ClosedError('a query'));
   }
 
-  /** An unknown node is reported only after the timeout, because this client may not yet have heard of a new node. */
+  /** An unknown node is reported only after the timeout, because this client may not yet know of a new node. */
   #unansweredBy(node: string | undefined): Unanswered {
     const { nodes } = this.#gateway;
     if (node === undefined || nodes.includes(node)) return this.#unanswered;
@@ -183,8 +183,8 @@ export class Queries implements GatewayUser {
     if (node === batch.sentTo) backoff.retry(nowMs);
     else backoff.reset(nowMs);
     batch.sentTo = node;
-    const questions = encodeQueries(batch);
-    const message: Query = { type: 'query', id, linearizable, questions, ...sizeMark(bytes) };
+    const queries = encodeQueries(batch);
+    const message: Query = { type: 'query', id, linearizable, queries, ...sizeMark(bytes) };
     this.#gateway.send(this.#name, node, message);
   }
 }
@@ -193,20 +193,20 @@ function groupOf(kind: CallKind): CallGroup {
   return new CallGroup(kind, `a query to ${kind.application}`);
 }
 
-function encodeQueries({ groups, skipped }: Batch): Query['questions'] {
+function encodeQueries({ groups, skipped }: Batch): Query['queries'] {
   const {
     kind: { application },
     inputs,
   } = groups[0]!;
   if (groups.every((calls) => calls.kind.application === application && !calls.hasOutcomes)) {
     const queries = groups.length === 1 ? inputs : groups.flatMap((calls) => calls.inputs);
-    if (queries.length >= PACKED_QUERIES_MIN) return { application, queries: pack(queries) };
+    if (queries.length >= PACKED_QUERIES_MIN) return { application, packed: pack(queries) };
   }
   // Send a placeholder for each settled query, so that the responses keep their indexes.
   return groups
     .flatMap((calls) =>
       calls.inputs.map(
-        (query, callIndex): Question =>
+        (query, callIndex): ApplicationQuery =>
           calls.isPending(callIndex) ? [calls.kind.application, query] : ['', undefined],
       ),
     )

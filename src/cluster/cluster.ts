@@ -108,7 +108,7 @@ export class Cluster extends NodeGroup {
     this.#observer = new Observer(this.gateway, this.#protocol.leader);
     this.#nodes = {
       areRemote: host.own !== undefined,
-      up: () => this.topology.up.filter((name) => !host.former.includes(name)),
+      up: () => this.topology.up.filter((name) => !host.removedNodes.includes(name)),
       isDown: (name) => host.whyDown?.(name) !== undefined,
       canVote: (name) => this.#lastReports.some(({ node, leader }) => node === name && leader.hasVote),
     };
@@ -540,7 +540,7 @@ export class Cluster extends NodeGroup {
     if (this.#nodes.areRemote) return undefined;
     // Never reuse a node number: a vote from the earlier node may still count somewhere (Raft thesis, section
     // 3.8).
-    const known = [...this.host.nodes, ...this.host.former].map(Number);
+    const known = [...this.host.nodes, ...this.host.removedNodes].map(Number);
     this.#highest = Math.max(this.#highest, ...known) + 1;
     const name = String(this.#highest);
     this.#starting.add(name);

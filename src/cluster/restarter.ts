@@ -59,7 +59,12 @@ export class Restarter {
     this.#input = input;
     const { name, clock, startServer, stopServer } = input;
     this.#watchdog = createActor(watchdog, {
-      input: { server: Number(name), startServer, stopServer, tell: (report) => this.#noteReport(report) },
+      input: {
+        server: Number(name),
+        startServer,
+        stopServer,
+        onReport: (report) => this.#noteReport(report),
+      },
       inspect: (step) => {
         if (step.type === '@xstate.snapshot' && step.actorRef === this.#watchdog)
           input.stepped(step.event, step.snapshot as AnyMachineSnapshot);

@@ -109,7 +109,7 @@ export class Keyring {
     this.#current = name;
   }
 
-  /** By name, a text that differs for different keys, and reveals nothing about them. */
+  /** By name, a string that differs for different keys, and reveals nothing about them. */
   get verifiers(): Record<string, string> {
     const verifierOf = (key: Buffer): string =>
       Buffer.from(hkdfSync('sha256', key, '', 'synod verifier', BYTES.salt)).toString('hex');

@@ -6,7 +6,7 @@ export function showRecord(record: ExperimentRecord): string {
   return showAt(record.atMs, describeEvent(record));
 }
 
-/** Puts a time before a text, as {@link showRecord} does. */
+/** Puts a time before a string, as {@link showRecord} does. */
 export function showAt(atMs: number, text: string): string {
   return `${atMs.toFixed(3).padStart(11)} ms  ${text}`;
 }

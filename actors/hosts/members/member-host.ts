@@ -61,7 +61,7 @@ export class MemberHost implements Host {
     if (located !== undefined) this.#remote.pin.pin(located);
   }
 
-  get former(): readonly string[] {
+  get removedNodes(): readonly string[] {
     return this.#remote.removed;
   }
 

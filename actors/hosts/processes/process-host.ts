@@ -103,7 +103,7 @@ export class ProcessHost implements Host {
     return this.#members;
   }
 
-  get former(): readonly string[] {
+  get removedNodes(): readonly string[] {
     return this.#removed;
   }
 

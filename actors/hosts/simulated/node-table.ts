@@ -53,7 +53,7 @@ export class NodeTable {
     return [...this.#entries.keys()];
   }
 
-  get former(): readonly string[] {
+  get removedNodes(): readonly string[] {
     return [...this.#removed];
   }
 

@@ -162,8 +162,8 @@ export class SimulatedHost implements Host {
     return this.#table.names;
   }
 
-  get former(): readonly string[] {
-    return this.#table.former;
+  get removedNodes(): readonly string[] {
+    return this.#table.removedNodes;
   }
 
   async open(): Promise<void> {}

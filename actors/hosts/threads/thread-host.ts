@@ -162,8 +162,8 @@ export class ThreadHost implements Host {
     return this.#storage?.members ?? this.#options.nodes;
   }
 
-  get former(): readonly string[] {
-    return this.#storage?.former ?? [];
+  get removedNodes(): readonly string[] {
+    return this.#storage?.removedNodes ?? [];
   }
 
   async open(): Promise<void> {

@@ -119,7 +119,7 @@ export function judgeList(candidate: Candidate, peers: readonly PeerReport[]): V
 }
 
 /**
- * Returns whether only the node's journal can tell the current members. The record follows the journal with a delay, so
+ * Returns whether only the node's journal knows the current members. The record follows the journal with a delay, so
  * a crash can leave a committed change out of the records of all nodes.
  */
 function mayHaveNewerMembers(

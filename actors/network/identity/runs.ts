@@ -61,7 +61,7 @@ export function withNextRun(runs: readonly Run[], id: number, writesBefore: numb
 
 /**
  * Returns the id of a new incarnation. It exceeds the ids of the earlier incarnations by a random step, because the lists of two peers
- * may have no incarnation in common, and then only the ids tell which are the recent ones.
+ * may have no incarnation in common, and then only the ids show which are the recent ones.
  */
 export function nextIncarnationId(earlier: readonly number[], step: number): number {
   const next = Math.max(FIRST_INCARNATION, ...earlier) + step;

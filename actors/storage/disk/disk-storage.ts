@@ -104,8 +104,8 @@ export class DiskStorage implements NodeStorage {
     return this.#folder.members;
   }
 
-  get former(): readonly string[] {
-    return this.#folder.former;
+  get removedNodes(): readonly string[] {
+    return this.#folder.removedNodes;
   }
 
   add(name: string): Promise<void> {

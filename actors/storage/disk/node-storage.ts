@@ -29,7 +29,7 @@ export interface NodeStorage extends AsyncDisposable {
   readonly id: string;
   readonly members: readonly string[];
   /** The names of removed members. */
-  readonly former: readonly string[];
+  readonly removedNodes: readonly string[];
   /** Journal flush times. Undefined if the journals are in memory. */
   readonly flushTimes?: FlushTimes;
   /** Adds a member with empty storage. */
@@ -73,7 +73,7 @@ export class MemoryStorage implements NodeStorage {
     return [...this.#members];
   }
 
-  get former(): readonly string[] {
+  get removedNodes(): readonly string[] {
     return [...this.#removed];
   }
 

@@ -88,7 +88,7 @@ export class DataFolder implements AsyncDisposable {
   }
 
   /** Members that were removed. */
-  get former(): readonly string[] {
+  get removedNodes(): readonly string[] {
     return this.#known.former;
   }
 

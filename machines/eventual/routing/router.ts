@@ -142,7 +142,7 @@ function handleHello({ context, event }: Arguments): Effect[] {
   if (sender === server) return [];
   const before = neighboursOf(context);
   const isKnown = recentSenders.has(sender);
-  recentSenders.set(sender, { silentMs: 0, isTwoWay: event.heard.includes(server) });
+  recentSenders.set(sender, { silentMs: 0, isTwoWay: event.receivedFrom.includes(server) });
   const effects: Effect[] = updateLinks(context, before, false);
   // Respond immediately to a newly discovered server.
   if (!isKnown) effects.unshift(sendEarly(routerOf(sender), helloOf(context)));
@@ -285,7 +285,7 @@ function neighboursOf({ recentSenders }: RouterContext): number[] {
 }
 
 function helloOf(context: RouterContext): Hello {
-  return { type: 'hello', ...senderFields(context), heard: [...context.recentSenders.keys()] };
+  return { type: 'hello', ...senderFields(context), receivedFrom: [...context.recentSenders.keys()] };
 }
 
 function senderFields({ server, members }: RouterContext) {

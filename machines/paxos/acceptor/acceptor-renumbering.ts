@@ -18,7 +18,7 @@ import { incarnationsRecord } from './acceptor-records.ts';
  *
  * An `AckSet` cannot count that majority, because two acceptors that both need a new number would wait for each other.
  * Instead, each recorder must reply again in the same incarnation, to a request that lists all recorders. When that
- * list was first sent, they all had the number at once, so every later recovery learns it.
+ * list was first sent, they all had the number at the same time, so every later recovery learns it.
  */
 export const actions = {
   /**

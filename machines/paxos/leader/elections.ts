@@ -295,6 +295,6 @@ function heartbeatOf({ ballot }: ElectionContext): Heartbeat {
   return { type: 'heartbeat', ballot };
 }
 
-function hasQuorum({ nodes }: ElectionContext, { heard }: { readonly heard: number }): boolean {
-  return heard + 1 >= majorityOf(nodes.length);
+function hasQuorum({ nodes }: ElectionContext, { activePeers }: { readonly activePeers: number }): boolean {
+  return activePeers + 1 >= majorityOf(nodes.length);
 }

@@ -48,12 +48,12 @@ export const actions = {
   /** Sends this replica's progress to the other replicas and to the local leader and acceptor. */
   reportProgress({ context }: OnlyContext): Effect[] {
     const { applied: slot, durable } = context.state;
-    const heard = context.peersSinceReport.size;
+    const activePeers = context.peersSinceReport.size;
     context.peersSinceReport.clear();
     return [
       ...otherReplicas(context).map((other) => send<Progress>(other, progressOf(context))),
       ...['leader', 'acceptor'].map((role) =>
-        send<Applied>(addressOf(context.node, role), { type: 'applied', slot, durable, heard }),
+        send<Applied>(addressOf(context.node, role), { type: 'applied', slot, durable, activePeers }),
       ),
     ];
   },

@@ -40,7 +40,7 @@ export function nextAfterConflict(log: Log, { index, term }: Conflict): number {
 
 /**
  * Returns whether the log has another committed entry at `index`. The leader that sent `entry` is then deposed, even if
- * its term is current here: a snapshot does not tell in which term its entries were committed (figure 3.7). The log may
+ * its term is current here: a snapshot does not record in which term its entries were committed (figure 3.7). The log may
  * still hold those entries after a restart, or have them from a server that passed them on.
  */
 export function contradictsCommitted(log: Log, index: number, entry: Entry): boolean {

@@ -37,11 +37,11 @@ export type Query = {
   readonly type: 'query';
   readonly id: number;
   readonly linearizable: boolean;
-  readonly questions: readonly Question[] | PackedQuestions;
+  readonly queries: readonly ApplicationQuery[] | PackedQueries;
 };
-export type Question = readonly [application: string, query: unknown];
+export type ApplicationQuery = readonly [application: string, query: unknown];
 /** Several queries to one application as an encoded array, which a replica may answer without decoding. */
-export type PackedQuestions = { readonly application: string; readonly queries: Uint8Array };
+export type PackedQueries = { readonly application: string; readonly packed: Uint8Array };
 /**
  * The answers to the queries starting at index `first`, in order. Further answers follow in later messages.
  */
@@ -50,7 +50,7 @@ export type Answers = {
   readonly id: number;
   readonly first: number;
   /**
-   * For {@link PackedQuestions} in which no query failed, this may be an encoded array of the bare answers.
+   * For {@link PackedQueries} in which no query failed, this may be an encoded array of the bare answers.
    */
   readonly answers: readonly Answer[] | Uint8Array;
   /**

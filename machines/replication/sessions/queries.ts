@@ -12,13 +12,13 @@ import {
 } from '../../shared/limits.ts';
 import { failureOf, isInstanceOf, notAsync } from '../../shared/refusal.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
-import type { Answer, Answers, Followed, Query, Question } from './client-messages.ts';
+import type { Answer, Answers, ApplicationQuery, Followed, Query } from './client-messages.ts';
 
 /** A client's request with queries that have not been answered yet. */
 export interface WaitingQuery {
   readonly client: Address;
   readonly id: number;
-  readonly questions: Query['questions'];
+  readonly queries: Query['queries'];
 }
 
 /** A query that waits for a newer state (`follow`). */
@@ -31,12 +31,12 @@ export interface Watcher {
 }
 
 /** Answers queries from the applied state, up to `ANSWERS_BYTES_MAX`. */
-export function answersTo({ id, questions }: WaitingQuery, state: ReplicatedState): Answers[] {
-  if (!('queries' in questions)) return answerEach(id, questions, state);
-  const { application, queries } = questions;
-  const answers = attempt(() => state.directAccess(application)?.getAll(queries));
+export function answersTo({ id, queries }: WaitingQuery, state: ReplicatedState): Answers[] {
+  if (!('packed' in queries)) return answerEach(id, queries, state);
+  const { application, packed } = queries;
+  const answers = attempt(() => state.directAccess(application)?.getAll(packed));
   if (answers !== undefined) return [{ type: 'answers', id, first: 0, answers }];
-  const decoded = attempt(() => unpack(queries));
+  const decoded = attempt(() => unpack(packed));
   // Drop the request like any undecodable frame. It must not crash the node.
   if (!Array.isArray(decoded)) return [];
   return answerEach(
@@ -56,10 +56,10 @@ function attempt<Result>(work: () => Result): Result | undefined {
   }
 }
 
-function answerEach(id: number, questions: readonly Question[], state: ReplicatedState): Answers[] {
+function answerEach(id: number, queries: readonly ApplicationQuery[], state: ReplicatedState): Answers[] {
   const answers: Answer[] = [];
   let bytes = 0;
-  for (const [name, query] of questions) {
+  for (const [name, query] of queries) {
     const answer = answerTo(name, query, state);
     bytes += estimateBytes(answer[0]);
     if (bytes > ANSWERS_BYTES_MAX && answers.length > 0) break;
@@ -74,7 +74,7 @@ function answerEach(id: number, questions: readonly Question[], state: Replicate
       ...sizeMark(bytes),
     }),
   );
-  if (answers.length === questions.length) return messages;
+  if (answers.length === queries.length) return messages;
   return messages.map((message, index) =>
     index === messages.length - 1 ? { ...message, askAgain: true } : message,
   );

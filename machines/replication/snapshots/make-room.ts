@@ -5,7 +5,7 @@ import type { ReplicaSettings } from '../settings.ts';
 import { ARRIVING_KEY, decodeHeader, EMPTY_HEADER, HEADER_KEY } from '../state-records.ts';
 import { clearGeneration, generationsIn } from './snapshot-install.ts';
 
-/** Returns the writes that tell {@link makeRoom} about a snapshot. A store without a limit needs none. */
+/** Returns the writes that inform {@link makeRoom} of a snapshot. A store without a limit needs none. */
 export function arrivingRecords(store: Journal, index: number): JournalWrite[] {
   return roomBytesOf(store) === Number.POSITIVE_INFINITY ? [] : [{ key: ARRIVING_KEY, value: pack(index) }];
 }

@@ -110,7 +110,7 @@ export class SessionTable {
 
   /**
    * Evicts sessions until there is room for one more. A session with an undecided transaction stays, because
-   * the client of an evicted session is told that its transactions will not commit any more.
+   * the client of an evicted session is notified that its transactions will not commit any more.
    */
   #makeRoom(): void {
     for (const session of this.#sessions.values()) {

@@ -14,7 +14,7 @@ export function watchdogCommand(): Command {
         throw new UsageError(
           'the watchdog needs a master, not a terminal. Use --on with `synod start`, and no -t in --via',
         );
-      // The usual listeners exit at once when the master is gone, before the nodes have stopped.
+      // The usual listeners exit immediately when the master is gone, before the nodes have stopped.
       for (const stream of [process.stdout, process.stderr])
         stream.removeAllListeners('error').on('error', () => {});
       const watchdog = new WatchdogProcess(process.stdin, process.stdout);

@@ -30,7 +30,7 @@ export async function* readSnapshot(
   try {
     // A node that has answered a linearizable query, even an empty one, has applied every acknowledged
     // operation.
-    const query = (id: number) => ({ type: 'query', id, linearizable: true, questions: [] }) as const;
+    const query = (id: number) => ({ type: 'query', id, linearizable: true, queries: [] }) as const;
     requireResponse(await requests.ask(node, query, 'answers', timeoutMs));
     const status = (id: number) => ({ type: 'status', id }) as const;
     const { applied: atLeast } = requireResponse(

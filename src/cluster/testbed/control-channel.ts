@@ -4,7 +4,7 @@ import { deserialize, serialize } from 'node:v8';
 import type { Cancel, Clock } from '../../../actors/core/world.ts';
 
 const HEARTBEAT_MS = 1000;
-/** A side gives up when it has heard nothing for this long. */
+/** A side gives up when it has received nothing for this long. */
 export const SILENCE_MS_MAX = 15_000;
 
 /** The two directions differ, because a terminal between the sides would echo its input. */

@@ -3,7 +3,7 @@ import { threadFile } from '../../../actors/platform/worker-threads.ts';
 import { isTypeScript } from '../../../actors/support/module-files.ts';
 import { posixQuoted } from '../../support/text.ts';
 
-/** The line that a host's shell prints first. It tells a failed login from a missing installation. */
+/** The line that a host's shell prints first. It distinguishes a failed login from a missing installation. */
 export const LOGGED_IN = 'synod has logged in';
 
 /** The options that would make a node run the master's code, or compete for the port of its debugger. */

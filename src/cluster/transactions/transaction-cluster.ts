@@ -138,7 +138,7 @@ export class TransactionCluster extends NodeGroup {
         throw new BadOptionError('coordinator', this.coordinator, expected);
       }
       // Never reuse a node number.
-      const known = [...this.host.nodes, ...this.host.former].map(Number);
+      const known = [...this.host.nodes, ...this.host.removedNodes].map(Number);
       this.#highest = Math.max(this.#highest, ...known) + 1;
       const name = String(this.#highest);
       await this.host.add(name);
@@ -168,7 +168,7 @@ export class TransactionCluster extends NodeGroup {
    */
   voteNo(follower: number): Promise<void> {
     return this.calls.run('forcing a no vote', async () => {
-      await this.#order(follower, { type: 'voteNo' });
+      await this.#injectFault(follower, { type: 'voteNo' });
     });
   }
 
@@ -179,7 +179,7 @@ export class TransactionCluster extends NodeGroup {
   delayVote(follower: number, ms: number): Promise<void> {
     return this.calls.run('delaying a vote', async () => {
       checkOption(DELAY, ms, 'ms');
-      await this.#order(follower, { type: 'delayVote', ms });
+      await this.#injectFault(follower, { type: 'delayVote', ms });
     });
   }
 
@@ -285,9 +285,12 @@ export class TransactionCluster extends NodeGroup {
     return this.#followers.filter((name) => this.topology.isUp(name));
   }
 
-  async #order(follower: number, order: Parameters<TransactionObserver['order']>[1]): Promise<void> {
+  async #injectFault(
+    follower: number,
+    fault: Parameters<TransactionObserver['injectFault']>[1],
+  ): Promise<void> {
     const name = this.nameOf(follower);
-    if (!(await this.#observer.order(name, order)))
+    if (!(await this.#observer.injectFault(name, fault)))
       throw new TimeoutError(`injecting a fault into node ${name}`, 1000);
   }
 }

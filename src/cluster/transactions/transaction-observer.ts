@@ -159,8 +159,11 @@ export class TransactionObserver {
   }
 
   /** Instructs a follower how to cast its next vote. Returns false if it does not acknowledge. */
-  async order(node: string, order: Omit<VoteNoNext, 'id'> | Omit<DelayVoteNext, 'id'>): Promise<boolean> {
-    const noted = await this.#requests.ask(node, (id) => ({ ...order, id }), 'noted', STATUS_MS_MAX);
+  async injectFault(
+    node: string,
+    fault: Omit<VoteNoNext, 'id'> | Omit<DelayVoteNext, 'id'>,
+  ): Promise<boolean> {
+    const noted = await this.#requests.ask(node, (id) => ({ ...fault, id }), 'noted', STATUS_MS_MAX);
     return noted !== undefined;
   }
 }

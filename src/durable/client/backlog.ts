@@ -36,7 +36,7 @@ export interface Submission extends Outcome {
  *
  * If calls keep arriving faster than the shard finishes them, each reaches the head just as it times out, and none
  * succeeds. The session is therefore *overloaded* once a call has timed out in a long backlog. Only then does the backlog
- * drop calls that nobody waits for, and reject those that would time out as well.
+ * drop calls that no caller waits for, and reject those that would time out as well.
  */
 export class Backlog {
   readonly #calls = new Queue<Submission>();

@@ -2,7 +2,7 @@ import { SynodError } from '../../../actors/support/errors.ts';
 
 declare const SOURCE: unique symbol;
 
-/** Objects whose properties are data, or whose methods make no sense across threads. */
+/** Objects whose properties are data, or whose methods cannot work across threads. */
 type Opaque = readonly unknown[] | Date | RegExp | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>;
 
 type Methods<Service> = {

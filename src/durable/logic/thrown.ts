@@ -70,7 +70,7 @@ export function describeFailure(thrown: unknown): string {
 /** Shorter values match ordinary words and numbers by chance, and are too short to be secrets. */
 const CHARACTERS_MIN = 4;
 
-/** Replaces every value of `config` that occurs in a text with `[config]`. */
+/** Replaces every value of `config` that occurs in a string with `[config]`. */
 export function redact(text: string, config: unknown): string {
   const secrets = [...new Set(textsIn(config, new Set()))].filter(({ length }) => length >= CHARACTERS_MIN);
   if (secrets.length === 0) return text;

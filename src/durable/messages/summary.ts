@@ -16,7 +16,7 @@ export function actorStatusOf(status: IndexStatus): ActorStatus {
   return status === 'paused' ? 'active' : status;
 }
 
-/** A state value as JSON with sorted keys, so that equal values have equal texts. */
+/** A state value as JSON with sorted keys, so that equal values have equal strings. */
 export type StateText = string;
 
 /** The state of an actor that has not initialized, or whose snapshot cannot be decoded. */

@@ -46,7 +46,7 @@ export interface Inbox {
    */
   markProgress(machines: (machine: string) => boolean): () => number | undefined;
   /**
-   * Returns the place for a call that has waited for a {@link mark}, if the database has told the time of that read. That time is within
+   * Returns the place for a call that has waited for a {@link mark}, if the database has reported the time of that read. That time is within
    * the call, so consecutive calls keep their order however the clocks of their shards differ.
    */
   nextPlaceMs(): number | undefined;

@@ -170,7 +170,7 @@ function judge(): Judge {
   ]);
   const confirmed = new Set<string>();
   return {
-    hear(fact) {
+    observe(fact) {
       if (fact.kind === 'record') disks.journal.put(fact.node, fact.key, fact.value);
       else if (fact.answer.message.type === 'written') {
         const { attachment, number, session } = fact.answer.message as Written;

@@ -243,7 +243,7 @@ export class Newcomers {
       const joined = this.#joined;
       this.joinNext();
       await this.#joining;
-      // After a violation has closed the world, a join fails at once. Retrying without a pause would block the thread.
+      // After a violation has closed the world, a join fails immediately. Retrying without a pause would block the thread.
       if (this.#waiting.length > 0 && this.#joined === joined) await pause(this.#simulated.host.clock, 1);
     } while (this.#waiting.length > 0);
   }

@@ -40,7 +40,7 @@ const REPAIR_MS_MAX = 6000;
 const COPIES_MAX = 1.3;
 /** Begins each value that the node lacks, so that its copies can be counted in any kind of message. */
 const MARK = '<bulk value>';
-/** The nodes need this long to tell each other what they have stored, and to discard those parts of their logs. */
+/** The nodes need this long to report to each other what they have stored, and to discard those parts of their logs. */
 const COLLECT_MS = 100;
 const LIMIT = { timeoutMs: LONG_TIMEOUT_MS };
 

@@ -120,7 +120,7 @@ function read(index: number): ModelOperation {
     type: 'query',
     id: index,
     linearizable: true,
-    questions: [[register.name, null]],
+    queries: [[register.name, null]],
   };
   return {
     name: 'read',

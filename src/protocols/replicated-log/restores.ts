@@ -26,7 +26,7 @@ interface Copy {
 /** No connection outlives its node, so the nodes stay down until `loseLate` has removed every earlier frame. */
 const DOWN_MS = 101;
 
-/** Injects the fault `restore`. Nobody tells the clients about it, as when an operator copies data folders back. */
+/** Injects the fault `restore`. The clients are not notified, as when an operator copies data folders back. */
 export class Restores {
   readonly #options: RestoresOptions;
   #copy: Copy | undefined;

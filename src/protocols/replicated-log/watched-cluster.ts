@@ -131,7 +131,7 @@ export class WatchedCluster extends WatchedWorld {
     for (const name of names) this.#watchDisks(name);
     this.routeToDistantClients((envelopes) => {
       for (const { message } of envelopes)
-        if (message.type === 'reply') runCheck(() => this.#outcomes.told((message as Reply).outcome));
+        if (message.type === 'reply') runCheck(() => this.#outcomes.noteOutcome((message as Reply).outcome));
     });
     this.cluster = new Cluster(protocol.name, this.host, {
       onNodeEnded: (node, error) => {
@@ -275,8 +275,8 @@ export class HostWithRemovedNodes extends SimulatedHost {
     return super.nodes.filter((node) => !this.#removed.has(node));
   }
 
-  override get former(): readonly string[] {
-    return [...super.former, ...this.#removed];
+  override get removedNodes(): readonly string[] {
+    return [...super.removedNodes, ...this.#removed];
   }
 
   override async remove(node: string): Promise<void> {

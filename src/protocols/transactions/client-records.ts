@@ -9,7 +9,7 @@ import { type Attempt, checkReportedOutcomes } from './invariants/reported-outco
 /** The lengths of the records at one moment. */
 export type RecordLengths = Readonly<Record<'transactions' | 'singles' | 'attempts', number>>;
 
-/** Everything that the clients have asked for and been told. */
+/** All requests of the clients, and their responses. */
 export class ClientRecords {
   /** The transactions on lists and registers. */
   readonly transactions: ClientHistory;

@@ -179,7 +179,7 @@ export function judgeTransactions(
   onCommitted: (id: TransactionId) => void,
 ): Judge {
   return {
-    hear(fact) {
+    observe(fact) {
       if (fact.kind === 'record') {
         for (const disk of disks) disk.put(fact.node, fact.key, fact.value);
       } else if (fact.answer.message.type === 'outcomes') {

@@ -75,7 +75,7 @@ export class TransactionRoles {
   }
 
   /**
-   * Returns whether these nodes have a leader that has recovered the earlier groups, or one that cannot go on until
+   * Returns whether these nodes have a leader that has recovered the earlier groups, or one that cannot continue until
    * another follower returns. Only a replicated coordinator has this method.
    */
   leadershipAmong?(nodes: readonly string[]): 'recovered' | 'full' | undefined;

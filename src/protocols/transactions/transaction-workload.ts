@@ -22,7 +22,7 @@ export interface TransactionWorkloadOptions {
   readonly name: string;
   readonly random: Random;
   readonly records: ClientRecords;
-  /** Called when the client is told that a transaction does not commit later. */
+  /** Called when the client is notified that a transaction does not commit later. */
   readonly onFinal: (writes: readonly Write[], outcome: FinalOutcome) => void;
   readonly pause: (ms: number) => Promise<void>;
   readonly keys: Keys;

@@ -155,7 +155,7 @@ export class WatchedTransactions extends WatchedWorld {
     this.contents.goBack(applied);
   }
 
-  /** Tells a distant client that has lost its connection to a node whether that node has exited. */
+  /** Reports to a distant client that has lost its connection to a node whether that node has exited. */
   hasExited(node: string): boolean {
     return !this.host.running.includes(node);
   }

@@ -14,7 +14,7 @@ export interface Judge {
    * Called once with each fact, in an order in which the facts could have occurred.
    * @throws Violation if the fact violates an invariant.
    */
-  hear(fact: Fact): void;
+  observe(fact: Fact): void;
   /**
    * Called after all facts with the protocol's view of a node's state.
    * @throws Violation if the state violates an invariant.
@@ -90,7 +90,7 @@ export class FactSets {
   #intern(facts: readonly number[]): number {
     return this.#sets.numberOf(facts.toSorted((a, b) => a - b).join(), () => {
       const judge = this.#judge();
-      for (const fact of facts) judge?.hear(this.at(fact));
+      for (const fact of facts) judge?.observe(this.at(fact));
       return { facts, judge, next: new Map(), seen: new Map() };
     });
   }

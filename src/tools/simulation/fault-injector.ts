@@ -112,7 +112,7 @@ export class FaultInjector implements Injector {
     return recordedFaultsIn(this.#events);
   }
 
-  /** Injects up to three of these faults at once, or those that a recording has at its start. */
+  /** Injects up to three of these faults simultaneously, or those that a recording has at its start. */
   async injectAtStart(faults: readonly string[]): Promise<void> {
     const { recorded } = this.#options;
     if (recorded !== undefined) {
@@ -308,7 +308,7 @@ export class FaultInjector implements Injector {
     if (!this.nodes.includes(name) || this.host.memoryOf(name) !== 'lost') return;
     const type = typeOfRank(this.random.integer(0, RECOVERY_TYPES_MAX - 1));
     const others = this.nodes.filter((other) => other !== name);
-    // Nodes send to their peers in order, so only these hear the last message of each interrupted attempt.
+    // Nodes send to their peers in order, so only these receive the last message of each interrupted attempt.
     const witnesses = others.slice(0, this.random.integer(1, Math.max(1, Math.floor(others.length / 3))));
     for (let crashes = this.random.integer(1, RECOVERY_CRASHES_MAX); crashes > 0; crashes--) {
       if (!this.host.running.includes(name) || !this.#mayCrash(name)) return;

@@ -130,7 +130,7 @@ export interface System extends AsyncDisposable {
    * tolerate such a loss.
    */
   mayLoseFiles?(node: string): boolean;
-  /** Tells some clients that their connection to a node is lost, and after `ms` that it is back. */
+  /** Notifies some clients that their connection to a node is lost, and after `ms` that it is back. */
   disconnect?(node: string, ms: number, random: Random): void;
   /** Undefined if the system needs all its nodes. */
   readonly majorities?: Majorities | undefined;

@@ -67,7 +67,7 @@ export function replicaOn(store = new MemoryJournal(), overrides: Partial<RaftSe
     offer: (index: number, from: Address = '1/snapshotSender/0') =>
       receive({ type: 'snapshotOffer', index }, from),
     query: (id: number, linearizable: boolean) =>
-      receive({ type: 'query', id, linearizable, questions: [['counter', 'x']] }, CLIENT),
+      receive({ type: 'query', id, linearizable, queries: [['counter', 'x']] }, CLIENT),
   };
 }
 

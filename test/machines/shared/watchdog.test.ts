@@ -15,7 +15,7 @@ function guarded() {
       server: 7,
       startServer: serve('start'),
       stopServer: serve('stop'),
-      tell: (report) => void reports.push(report),
+      onReport: (report) => void reports.push(report),
       settings: { backOffMsMin: 50, backOffMsMax: 200, steadyMs: 1000 },
     },
   }).start();

@@ -4,7 +4,7 @@ import { createSimulatedCluster } from 'synod/simulation';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type {
   Answers,
-  PackedQuestions,
+  PackedQueries,
   Query,
 } from '../../../machines/replication/sessions/client-messages.ts';
 import { TimeoutError } from '../../../src/errors.ts';
@@ -82,8 +82,8 @@ describe('concurrent queries', () => {
     const { host, store } = openStore();
     const values = Promise.all(KEYS.map((key) => store.get(key)));
     await host.pass(1);
-    const { id, questions } = host.arrived[0]!.message as Query;
-    expect(unpack((questions as PackedQuestions).queries)).to.deep.equal(KEYS.map((key) => [0, key]));
+    const { id, queries } = host.arrived[0]!.message as Query;
+    expect(unpack((queries as PackedQueries).packed)).to.deep.equal(KEYS.map((key) => [0, key]));
     host.answer(host.arrived[0]!, { type: 'answers', id, first: 0, answers: pack(['A', null, '', 'D']) });
     expect(await values).to.deep.equal(['A', undefined, '', 'D']);
   });
@@ -94,9 +94,9 @@ describe('concurrent queries', () => {
     const answer = async (answers: Answers['answers']) => {
       await host.pass(1);
       const query = host.arrived.pop()!;
-      const { id, questions } = query.message as Query;
+      const { id, queries } = query.message as Query;
       host.answer(query, { type: 'answers', id, first: 0, answers, askAgain: true });
-      return questions;
+      return queries;
     };
     await answer([['A']]);
     const rest = await answer([[undefined, 'SYNOD_QUERY_FAILED', 'no'], ['C']]);

@@ -19,7 +19,7 @@ export class StageHost implements Host {
   readonly clock = new VirtualClock();
   readonly random = seededRandom(1);
   readonly nodes: readonly string[];
-  readonly former: readonly string[] = [];
+  readonly removedNodes: readonly string[] = [];
   readonly arrived: Arrived[] = [];
   #handlers: HostHandlers | undefined;
 

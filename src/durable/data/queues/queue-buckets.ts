@@ -3,7 +3,7 @@
  * depends on its queue: the queue's *bucket*. So the table of due times groups the jobs by queue, and a restart can read those
  * of a short queue without reading a backlog.
  *
- * Other actors have no bucket. They can go on to wait for another queue.
+ * Other actors have no bucket. They can later wait for another queue.
  */
 import { placeAmong } from '../../messages/placement.ts';
 

@@ -121,7 +121,7 @@ export function markStopped(child: AnyActorRef): void {
 }
 
 /**
- * Returns whether a child or an ancestor was stopped. The snapshot does not tell: that of a reducer, or of a child
+ * Returns whether a child or an ancestor was stopped. The snapshot does not show this: that of a reducer, or of a child
  * that had not started, stays active. The events of a stopped child that are still in the mailbox are ignored.
  */
 export function isStopped(child: AnyActorRef): boolean {

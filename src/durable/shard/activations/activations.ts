@@ -133,7 +133,7 @@ export class Activations {
     // Without a snapshot, the executor does nothing before the `start`.
     const idleUntil = load.snapshot === undefined && this.#isFunction(actor) ? NEVER : this.#store(sequence);
     executors.assign(actor.key, { kind: 'load', activation, sequence, load, rank: rankOf(actor), idleUntil });
-    // A trial must tell the load from the code that follows it.
+    // A trial must distinguish the load from the code that follows it.
     if (!probation?.isActive) limiter.sendWithLoad(actor, idleUntil);
   }
 

@@ -402,7 +402,7 @@ export class RemoteAttempts {
     attempt.remotePermit?.release();
   }
 
-  /** Tells the step that its attempt is not going to have a result. */
+  /** Notifies the step that its attempt is not going to have a result. */
   #lose(attempt: RemoteAttempt, actor: ManagedActor, cause: LossCause = {}): void {
     const { id, key, path, child: receiver } = attempt;
     const { starts } = this.#options;

@@ -164,7 +164,7 @@ export class Runner {
     hasCaller = false,
   ): void {
     const { directory, notices, watchers } = this.#options;
-    // A dead letter of the kind `post` tells the clients that no caller has received the error.
+    // A dead letter of the kind `post` notifies the clients that no caller has received the error.
     const letter: Operation =
       operation.kind === 'send' && !hasCaller ? { ...operation, kind: 'post' } : operation;
     if (reason === 'failed' && isEvent(operation)) holdResponse(directory, actor!, detached(operation));
@@ -278,7 +278,7 @@ export class Runner {
   /** Completes a repeated request if the actor has processed the original. Otherwise it becomes an ordinary request. */
   #deduplicateRequest(actor: ManagedActor, request: EventOperation): void {
     const requester = requesterOf(request)!;
-    // All earlier entries have been processed, so the watchers tell whether the first request was among them.
+    // All earlier entries have been processed, so the watchers show whether the first request was among them.
     const wasProcessed = isCancel(request) ? actor.record!.wasCancelled : actor.hasWatcher(requester);
     if (wasProcessed) {
       this.#options.watchers.watch(actor, requester);

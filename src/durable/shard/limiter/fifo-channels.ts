@@ -107,7 +107,7 @@ export class FifoChannels {
 
   /**
    * Sends the notes and acknowledgements of this turn.
-   * @param isBulk Makes new notes wait while enough earlier ones are in flight to be acknowledged at once, so that few are repeated.
+   * @param isBulk Makes new notes wait while enough earlier ones are in flight to be acknowledged together, so that few are repeated.
    */
   flush(isBulk: boolean): void {
     if (!this.#hasChanged) return;

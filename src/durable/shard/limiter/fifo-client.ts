@@ -180,7 +180,7 @@ export class FifoClient {
     this.#channels.flush(!this.hasAllWaiters);
   }
 
-  /** Tells the coordinators for which queues they have all tickets of this run, so that they drop those of earlier runs. */
+  /** Reports to the coordinators for which queues they have all tickets of this run, so that they drop those of earlier runs. */
   #announceListed(): void {
     if (this.#incomplete.size === this.#informed.size) return;
     for (const node of this.#incomplete) {

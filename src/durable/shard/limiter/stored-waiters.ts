@@ -71,7 +71,7 @@ function unbounded<Some extends Limits>(limits: Some): Some {
   return { ...limits, concurrencyMax: limits.concurrencyMax ?? Number.POSITIVE_INFINITY };
 }
 
-/** Returns a text that is equal for the actors that wait for the same semaphores on the same terms. */
+/** Returns a string that is equal for the actors that wait for the same semaphores on the same terms. */
 export function termsOf(requests: readonly Pick<StoredRequest, 'semaphore' | 'limits'>[]): string {
   return JSON.stringify(requests.map(({ semaphore, limits }) => [semaphore, limits]));
 }

@@ -109,7 +109,7 @@ export class KeyWorkload extends OptionalWorkload<KeyClient> {
   async #outcomeOf(client: KeyClient, id: string, event: Sale): Promise<Purpose['calls'][number]['outcome']> {
     const actor = client.get('till', id);
     for (let attempt = 0; attempt < REQUEST.attemptsMax; attempt++) {
-      // Some first callers give up, so that a reply arrives while nobody waits for it.
+      // Some first callers give up, so that a reply arrives while no caller waits for it.
       const timeoutMs = attempt === 0 && this.random.next() < 0.3 ? 50 : REQUEST.timeoutMs;
       const options = { idempotencyKey: event.key, timeoutMs };
       try {

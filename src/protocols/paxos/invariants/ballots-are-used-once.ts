@@ -8,7 +8,7 @@ const NAME = 'ballots are used once';
  * No leader starts a ballot that has been on a disk. From that moment, requests of the ballot may be in flight, and
  * their replies would count for the second attempt.
  *
- * Only its journal tells a node which rounds it has tried. So a ballot that differs from one of a lost journal only
+ * Only a node's journal records which rounds it has tried. So a ballot that differs from one of a lost journal only
  * in its round is unique by luck, and counts as a violation too.
  */
 export class BallotsAreUsedOnce implements AcceptorDiskListener {

@@ -4,7 +4,7 @@ import { DISCARDED } from '../../../../machines/replication/sessions/session-tab
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 /**
- * What a client has been told about a session stays true: the number is its own, each operation has one result, and a
+ * Every response to a client about a session stays true: the number is its own, each operation has one result, and a
  * session that has ended applies nothing more. Only the first of these survives a restore from a copy.
  */
 export class FinalOutcomes {
@@ -17,7 +17,7 @@ export class FinalOutcomes {
   #highestSlot = 0;
 
   /** Called when an outcome reaches a client. */
-  told(outcome: Outcome): void {
+  noteOutcome(outcome: Outcome): void {
     switch (outcome.kind) {
       case 'opened':
         this.#opened(outcome.session, outcome.nonce);

@@ -108,7 +108,7 @@ async function measure(
   const startMs = performance.now();
   for (let ms = 0; ms < seconds * 1000; ms = performance.now() - startMs) {
     progress('overloading', ms / (seconds * 1000));
-    // A generator that has fallen behind does not catch up at once, because it would block the callers' thread.
+    // A generator that has fallen behind does not catch up in one burst, because it would block the callers' thread.
     const untilMs = performance.now() + INTERVAL_MS;
     while (offered < (FACTOR * peakPerSecond * ms) / 1000 && performance.now() < untilMs) void call();
     if (ms >= memoryDueMs) {

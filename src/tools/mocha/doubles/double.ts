@@ -91,10 +91,10 @@ export class Double {
     await this.#request((id): Behave => ({ type: 'behave', id, well }));
   }
 
-  async #request(order: (id: number) => Say | Behave): Promise<void> {
+  async #request(messageOf: (id: number) => Say | Behave): Promise<void> {
     const id = this.#nextId++;
     const done = new Promise<void>((resolve) => this.#sending.set(id, resolve));
-    this.#dependencies.gateway.send(this.#user, this.#name, order(id), this.#role);
+    this.#dependencies.gateway.send(this.#user, this.#name, messageOf(id), this.#role);
     await this.#dependencies.run(done);
   }
 

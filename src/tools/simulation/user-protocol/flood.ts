@@ -2,7 +2,7 @@ import { type Envelope, nodeOf } from '../../../../actors/core/address.ts';
 import { RECIPIENTS } from '../../../../actors/core/effects.ts';
 import { Violation } from '../violation.ts';
 
-/** No protocol on a few nodes needs this many messages at once. */
+/** No protocol on a few nodes needs this many messages in flight. */
 const PENDING_MAX = 20_000;
 /** Nor do the roles of one node need this many to react to one input. */
 const LOCAL_MAX = 100_000;

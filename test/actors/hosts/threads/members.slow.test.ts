@@ -49,7 +49,7 @@ describe('ThreadHost membership', () => {
     await bench.ask('b', add);
     await bench.host.remove('b');
     expect(bench.host.nodes).to.deep.equal(['a', 'c']);
-    expect(bench.host.former).to.deep.equal(['b']);
+    expect(bench.host.removedNodes).to.deep.equal(['b']);
     expect(existsSync(join(folder(), 'b'))).to.equal(false);
     bench.send('b', ping('lost'));
     bench.send('a', { type: 'forward', to: 'b/bench', text: 'lost', times: 1 } as never);
@@ -99,7 +99,7 @@ describe('ThreadHost membership', () => {
     expect(bench.host.nodes).to.deep.equal(NODES);
     await bench.host.open();
     expect(bench.host.nodes).to.deep.equal(['b', 'c', 'd']);
-    expect(bench.host.former).to.deep.equal(['a']);
+    expect(bench.host.removedNodes).to.deep.equal(['a']);
     await bench.host.start(bench.host.nodes);
     expect(await bench.ask('d', count)).to.include({ count: 1 });
     expect(await forward(bench, 'b', 'd', 'there')).to.equal('there0');

@@ -130,14 +130,14 @@ describe('data folder', () => {
     {
       await using again = await openDataFolder(folder(), IDENTITY);
       expect(again.members).to.deep.equal(['b', 'c', 'd']);
-      expect(again.former).to.deep.equal(['a']);
+      expect(again.removedNodes).to.deep.equal(['a']);
       expect(again.identity.nodes).to.deep.equal(['a', 'b', 'c']);
     }
     {
       await using again = await openDataFolder(folder(), IDENTITY);
       await again.addMember('a');
       await again.removeMember('c');
-      expect(again.former).to.deep.equal(['c']);
+      expect(again.removedNodes).to.deep.equal(['c']);
     }
     const refused = await refusal({ ...IDENTITY, nodes: ['b', 'c', 'd'] });
     expect(refused).to.have.property('code', 'SYNOD_WRONG_FOLDER');
@@ -149,7 +149,7 @@ describe('data folder', () => {
     mkdirSync(join(folder(), 'a', 'journal'), { recursive: true });
     await using opened = await openDataFolder(folder(), IDENTITY);
     expect(opened.members).to.deep.equal(['a', 'b', 'c']);
-    expect(opened.former).to.deep.equal([]);
+    expect(opened.removedNodes).to.deep.equal([]);
     expect(opened.identity).to.deep.equal({ ...IDENTITY, cluster: 'old' });
   });
 

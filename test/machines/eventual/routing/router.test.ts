@@ -20,7 +20,8 @@ function routerOfZero(settings = EVENTUAL_DEFAULTS) {
   });
   const from = (server: number, message: Message & Record<string, unknown>) =>
     role.receive({ sender: server, members: MEMBERS, ...message }, `${server}/router`);
-  const hello = (server: number, ...heard: readonly number[]) => from(server, { type: 'hello', heard });
+  const hello = (server: number, ...receivedFrom: readonly number[]) =>
+    from(server, { type: 'hello', receivedFrom });
   const says = (server: number, ...states: readonly (readonly [number, number, ...number[]])[]) =>
     from(server, { type: 'linkStates', states });
   const post = (to: readonly number[], when = 'durable') =>
@@ -48,7 +49,7 @@ describe('the link-state router', () => {
     hello(2);
     const effects = role.pass(helloMs);
     const [, first] = sent(effects, 'hello')[0]!;
-    expect((first as Hello).heard).to.deep.equal([2]);
+    expect((first as Hello).receivedFrom).to.deep.equal([2]);
     expect(early(effects)).to.deep.equal(['hello', 'hello', 'hello']);
   });
 
@@ -177,21 +178,23 @@ describe('the link-state router', () => {
 
   it('notifies the replica when a hello lists unknown members', () => {
     const { from, role } = routerOfZero();
-    const effects = from(9, { type: 'hello', heard: [], members: [...MEMBERS, 9] });
+    const effects = from(9, { type: 'hello', receivedFrom: [], members: [...MEMBERS, 9] });
     expect(sent(effects, 'meet')).to.deep.equal([['0/replica', { type: 'meet', members: [...MEMBERS, 9] }]]);
     role.receive({ type: 'knownMembers', members: [...MEMBERS, 9] } as Message, '0/replica');
     expect(receivers(role.pass(helloMs), 'hello')).to.include('9/router');
-    expect(sent(from(9, { type: 'hello', heard: [], members: [...MEMBERS, 9] }), 'meet')).to.deep.equal([]);
+    expect(
+      sent(from(9, { type: 'hello', receivedFrom: [], members: [...MEMBERS, 9] }), 'meet'),
+    ).to.deep.equal([]);
   });
 
   it('ignores malformed messages and messages with a forged sender', () => {
     const { from, role } = inChain();
     for (const message of [
-      { type: 'hello', heard: [-1] },
+      { type: 'hello', receivedFrom: [-1] },
       { type: 'linkStates', states: [[1, -1]] },
       { type: 'forward', to: [0], hops: 1, message: { type: 'write' } },
       { type: 'forward', to: [0], hops: 1, message: { type: 'done', sender: 1, members: [] } },
-      { type: 'hello', heard: [0], sender: 3 },
+      { type: 'hello', receivedFrom: [0], sender: 3 },
     ]) {
       const effects = from(1, message);
       expect(warnings(effects), JSON.stringify(message)).to.deep.equal(['SYNOD_BAD_GOSSIP']);

@@ -76,7 +76,8 @@ function acceptorOn({
       ),
     confirmed: (index: Slot, ticket = TICKET) =>
       receive({ type: 'readConfirmed', ticket, index }, 'b/leader'),
-    repaired: (durable: Slot) => receive({ type: 'applied', slot: durable, durable, heard: 2 }, 'a/replica'),
+    repaired: (durable: Slot) =>
+      receive({ type: 'applied', slot: durable, durable, activePeers: 2 }, 'a/replica'),
     p1a: (number: Ballot) =>
       receive({ type: 'p1a', cursor: FIRST_PAGE, ballot: number, fromSlot: 1 }, 'b/scout/x'),
     p2a: (number: Ballot, slot: Slot, byte = slot) =>

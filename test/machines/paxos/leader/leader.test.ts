@@ -333,13 +333,14 @@ describe('the leader (PMMC, figure 7)', () => {
         4,
       );
       const { receive, agree } = preVote();
-      receive({ type: 'applied', slot: 12, heard: 2 }, 'a/replica');
+      receive({ type: 'applied', slot: 12, activePeers: 2 }, 'a/replica');
       expect(scoutOf(agree('b'))?.fromSlot).to.equal(13);
     });
 
     it('steps down after five consecutive rounds without contact with a majority', () => {
       const { role, receive } = active();
-      const report = (peers: number) => receive({ type: 'applied', slot: 0, heard: peers }, 'a/replica');
+      const report = (peers: number) =>
+        receive({ type: 'applied', slot: 0, activePeers: peers }, 'a/replica');
       for (let times = 0; times < 4; times++) report(0);
       report(1);
       for (let times = 0; times < 4; times++) report(0);
@@ -351,7 +352,7 @@ describe('the leader (PMMC, figure 7)', () => {
     it('does not count rounds without a majority from before it became the leader', () => {
       const driver = leading({ isFirstLeader: true });
       const report = (peers: number) =>
-        driver.receive({ type: 'applied', slot: 0, heard: peers }, 'a/replica');
+        driver.receive({ type: 'applied', slot: 0, activePeers: peers }, 'a/replica');
       for (let times = 0; times < 20; times++) report(0);
       driver.adopted(ballot(1, 'a'));
       for (let times = 0; times < 4; times++) report(0);
@@ -365,7 +366,7 @@ describe('the leader (PMMC, figure 7)', () => {
       function stalled(times: number) {
         const driver = active();
         driver.propose(1);
-        const report = () => driver.receive({ type: 'applied', slot: 0, heard: 1 }, 'a/replica');
+        const report = () => driver.receive({ type: 'applied', slot: 0, activePeers: 1 }, 'a/replica');
         for (let time = 0; time < times; time++) report();
         return { ...driver, report };
       }
@@ -393,7 +394,8 @@ describe('the leader (PMMC, figure 7)', () => {
 
       it('never pauses its heartbeats while it is idle', () => {
         const { role, receive } = active();
-        for (let time = 0; time < 30; time++) receive({ type: 'applied', slot: 0, heard: 1 }, 'a/replica');
+        for (let time = 0; time < 30; time++)
+          receive({ type: 'applied', slot: 0, activePeers: 1 }, 'a/replica');
         expect(receivers(role.pass(BEATS), 'heartbeat')).not.to.deep.equal([]);
       });
     });

@@ -329,7 +329,7 @@ describe('catch-up of a Multi-Paxos replica', () => {
         ['b/replica', progress],
         ['c/replica', progress],
       ]);
-      const applied = { type: 'applied', slot: 1, durable: 0, heard: 1 };
+      const applied = { type: 'applied', slot: 1, durable: 0, activePeers: 1 };
       expect(sent(effects, 'applied')).to.deep.equal([
         ['a/leader', applied],
         ['a/acceptor', applied],

@@ -235,8 +235,8 @@ describe('a Multi-Paxos replica serving clients (PMMC, figure 1)', () => {
 
     it('return an error code if they name an unknown application', () => {
       const { receive } = currentReplica();
-      const questions = [['nothing', 'x']];
-      const effects = receive({ type: 'query', id: 7, linearizable: false, questions }, CLIENT);
+      const queries = [['nothing', 'x']];
+      const effects = receive({ type: 'query', id: 7, linearizable: false, queries }, CLIENT);
       const [message] = answers(effects) as unknown as [{ answers: [unknown, string][] }];
       expect(message.answers[0]![1]).to.equal('SYNOD_UNKNOWN_APPLICATION');
     });

@@ -66,7 +66,7 @@ export function replicaOn(journal = new MemoryJournal(), overrides: Partial<Paxo
     request: (chunk: Uint8Array, key: number | string, from: Address = CLIENT, client?: Address) =>
       receive({ type: 'request', chunk, key, ...(client === undefined ? {} : { client }) }, from),
     query: (id: number, linearizable: boolean) =>
-      receive({ type: 'query', id, linearizable, questions: [['counter', 'x']] }, CLIENT),
+      receive({ type: 'query', id, linearizable, queries: [['counter', 'x']] }, CLIENT),
     catchUp: (node: string, fromSlot: Slot) => receive({ type: 'catchUp', fromSlot }, `${node}/replica`),
   };
 }

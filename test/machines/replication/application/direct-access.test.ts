@@ -18,7 +18,7 @@ function replicaOf(application: typeof kv) {
   const state = new ReplicatedState(new MemoryJournal(), [application as Application]);
   state.apply(1, [openChunk()]);
   const ask = (queries: Uint8Array) =>
-    answersTo({ client: 'clients/a', id: 1, questions: { application: 'kv', queries } }, state);
+    answersTo({ client: 'clients/a', id: 1, queries: { application: 'kv', packed: queries } }, state);
   return {
     state,
     ask,

@@ -31,7 +31,7 @@ describe('a removed node that keeps running', () => {
     await using _ = host;
     await host.remove('a');
     expect(host.nodes).to.deep.equal(['b', 'c']);
-    expect(host.former).to.deep.equal(['a']);
+    expect(host.removedNodes).to.deep.equal(['a']);
     expect(host.removed).to.deep.equal(['a']);
     const { pongs } = await ask({ ...all, host }, 'a');
     await host.run(2000);

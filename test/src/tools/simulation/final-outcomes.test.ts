@@ -10,25 +10,27 @@ function resultsFrom(first: number, ...results: unknown[]): Outcome {
 describe('the check of the outcomes that clients are told', () => {
   it('rejects a session number that another request has had, even before a restore', () => {
     const outcomes = new FinalOutcomes();
-    outcomes.told({ kind: 'opened', nonce: 'a', session: 7 });
-    outcomes.told({ kind: 'opened', nonce: 'a', session: 7 });
+    outcomes.noteOutcome({ kind: 'opened', nonce: 'a', session: 7 });
+    outcomes.noteOutcome({ kind: 'opened', nonce: 'a', session: 7 });
     outcomes.goBack();
-    expect(() => outcomes.told({ kind: 'opened', nonce: 'b', session: 7 })).to.throw('for a and for b');
+    expect(() => outcomes.noteOutcome({ kind: 'opened', nonce: 'b', session: 7 })).to.throw(
+      'for a and for b',
+    );
   });
 
   it('lets a result be forgotten, but lets it change only with a restore', () => {
     const outcomes = new FinalOutcomes();
-    outcomes.told(resultsFrom(1, 'x', 'y'));
-    outcomes.told(resultsFrom(1, DISCARDED, 'y'));
-    expect(() => outcomes.told(resultsFrom(2, 'z'))).to.throw('had the result "y", and then "z"');
+    outcomes.noteOutcome(resultsFrom(1, 'x', 'y'));
+    outcomes.noteOutcome(resultsFrom(1, DISCARDED, 'y'));
+    expect(() => outcomes.noteOutcome(resultsFrom(2, 'z'))).to.throw('had the result "y", and then "z"');
     outcomes.goBack();
-    outcomes.told(resultsFrom(2, 'z'));
+    outcomes.noteOutcome(resultsFrom(2, 'z'));
   });
 
   it('rejects an operation in a slot after its session was reported as expired', () => {
     const outcomes = new FinalOutcomes();
     outcomes.applied(5, []);
-    outcomes.told({ kind: 'expired', session: 7 });
+    outcomes.noteOutcome({ kind: 'expired', session: 7 });
     // Another replica lags behind.
     outcomes.applied(4, [resultsFrom(1, 'x')]);
     expect(() => outcomes.applied(6, [resultsFrom(2, 'y')])).to.throw('reported as ended');

@@ -132,7 +132,7 @@ export class AttemptRelay {
   }
 
   /**
-   * Lets the shard release the permits of the attempts that it no longer wants. Their executor has been told to abort them, but
+   * Lets the shard release the permits of the attempts that it no longer wants. Their executor has been asked to abort them, but
    * may not have done so yet.
    */
   #omitUnwanted(wanted: ReadonlySet<number>): void {

@@ -41,7 +41,7 @@ export class AbandonedStatements {
   }
 
   /**
-   * Waits until no other check of this server is under way, because each needs a connection beside the abandoned one.
+   * Waits until no other check of this server is in progress, because each needs a connection beside the abandoned one.
    * Resolves with a function that ends the turn.
    * @param turnMsMax A check that gets no response must not hold up the others for longer.
    */

@@ -37,7 +37,7 @@ export class StepChildren {
   readonly #scope: AnyActorScope;
   readonly #host: StepsHost;
   readonly #timers: Set<string>;
-  /** By id, and only for listed children. `unsent`: its request has yet to leave. A child in neither state is at work. */
+  /** By id, and only for listed children. `unsent`: its request has yet to leave. A child in neither state is running. */
   readonly #states = new Map<string, 'unsent' | 'interrupted'>();
 
   constructor(listed: Record<string, AnyActorRef>, scope: AnyActorScope, host: StepsHost) {
