@@ -3,7 +3,7 @@ import { SynodError } from '../support/errors.ts';
 /** The version of the messages between processes. Processes connect only if they have the same one. */
 export const WIRE_VERSION: number = 4;
 
-/** The last wire version whose refusals do not state it. Release 0.5.0 is the last one that has it. */
+/** The last wire version whose refusals do not state it. */
 export const UNSTATED_VERSION: number = 2;
 
 /** A node or a client was refused, because it has another wire version. Its own log may quote this message. */

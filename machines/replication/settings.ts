@@ -30,7 +30,7 @@ export interface ReplicaSettings {
   readonly queriesMax: number;
   /**
    * Makes the node discard the deferred operations of each named application, up to and including a log position.
-   * Use it only for operations that a leader with release 0.4.0 has rejected, because others are acknowledged writes.
+   * Use it only for operations that their leader has rejected, because others are acknowledged writes. See docs/upgrading.md.
    * @example { kv: 120 }
    */
   readonly discardDeferredUntil?: Readonly<Record<string, number>> | undefined;

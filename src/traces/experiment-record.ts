@@ -15,7 +15,7 @@ export interface BeginEvent {
   readonly faults: Strengths;
   /** The seed of the world, if it differs from the experiment's seed. */
   readonly worldSeed?: number;
-  /** The protocol's optional workloads that the seed could select. Absent in traces of earlier releases. */
+  /** The protocol's optional workloads that the seed could select. A trace without this field is replayed without them. */
   readonly workloads?: readonly string[];
   readonly short?: ShortRun;
 }

@@ -9,11 +9,8 @@ import type { Strengths } from './fault-names.ts';
  */
 
 /**
- * The format version that this release writes. In version 1, some role states had different names. In version 2,
- * frames carried different replica digests and snapshots. In version 3, a replicated program had no states for leases.
- * In version 4, it did not wait for the leader's own flush. In version 5, actor systems did not store their format at each start,
- * and their clients did not ask the nodes for their releases. In version 6, the protocols had other messages, and the simulator
- * drew other settings.
+ * The format version that this release writes. Raise it when the same seed gives other states or frames. A trace of a lower
+ * version is replayed with its faults, but only its outcome is compared.
  */
 export const TRACE_VERSION = 7;
 /** The oldest format version that this release reads. */

@@ -35,7 +35,7 @@ export interface ClusterIdentity {
 
 /**
  * Opens a data folder, creating it if necessary. A folder of an earlier format gets the current one before any node writes
- * to it, so that the earlier release rejects it from then on.
+ * to it, so that code that knows only the earlier format rejects it from then on.
  *
  *   DIR/cluster.json     the cluster's identity, its current members, and which of them have run
  *   DIR/in-use...        lock files, present while a process has the folder open

@@ -39,8 +39,8 @@ export function isSoundRun(run: Uint8Array): boolean {
   return write.record.end === run.length;
 }
 
-/** Returns the entry checksum used by data folders before version 4. */
-export function legacyChecksumOf(fields: Uint8Array, runs: readonly Uint8Array[], salt: number): number {
+/** Returns the entry checksum of data folders with a format below 4. */
+export function checksumBeforeFormat4(fields: Uint8Array, runs: readonly Uint8Array[], salt: number): number {
   // For empty input zlib returns zero instead of the running checksum.
   return runs.reduce(
     (checksum, run) => (run.length === 0 ? checksum : crc32(run, checksum)),

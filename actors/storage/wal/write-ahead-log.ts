@@ -6,7 +6,7 @@ import { diskErrorOf } from '../disk/disk-errors.ts';
 import { flushNames, pathExists, removeInParts, writeAll } from '../folder/files.ts';
 import { Receipt, readReceipt } from '../integrity/receipt.ts';
 import { bytesOf } from '../lmdb/packed-transaction.ts';
-import { entryChecksumOf, isSoundRun, legacyChecksumOf } from './entry-checksum.ts';
+import { checksumBeforeFormat4, entryChecksumOf, isSoundRun } from './entry-checksum.ts';
 import type { LogMark } from './log-mark.ts';
 
 export const SEGMENT_BYTES = 1024 * 1024;
@@ -72,7 +72,7 @@ export class WriteAheadLog {
   private constructor(folder: string, flags: string, { salt, version }: LogMark, bytes: number) {
     this.#folder = folder;
     this.#file = withDiskErrors(folder, () => openSync(pathOf(folder), flags));
-    const checksumOf = version < 4 ? legacyChecksumOf : entryChecksumOf;
+    const checksumOf = version < 4 ? checksumBeforeFormat4 : entryChecksumOf;
     this.#checksumOf = (header, runs) => checksumOf(header.subarray(0, HEADER_BYTES - 4), runs, salt);
     this.#bytes = bytes;
     this.#salt = salt;

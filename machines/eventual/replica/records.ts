@@ -52,8 +52,8 @@ export interface ServerRecords {
   /** Whether the store was ever written. If so, an empty store means that it was lost. */
   readonly hasStored: boolean;
   /**
-   * A lower bound on the number of store transactions. A store with a lower count is stale. 0 in legacy
-   * records.
+   * A lower bound on the number of store transactions. A store with a lower count is stale. 0 if the
+   * record lacks the count.
    */
   readonly written: number;
   readonly members: readonly number[];
@@ -69,16 +69,16 @@ export interface ServerRecords {
 export interface StoredState {
   readonly held: Ranges;
   readonly seen: VectorClock;
-  /** The server's origin when the record was written. Undefined in legacy records. */
+  /** The server's origin when the record was written. Undefined if the record ends after `seen`. */
   readonly origin: Origin | undefined;
   /** The writes that an unfinished transfer has applied, and that do not count as held. */
   readonly unsure: Ranges;
-  /** The number of store transactions, including this one. 0 in legacy records. */
+  /** The number of store transactions, including this one. 0 if the record ends before this field. */
   readonly written: number;
   /** See the fields of `ServerState` with the same names. */
   readonly floor: VectorClock;
   readonly contested: VectorClock;
-  /** Undefined in legacy records. */
+  /** Undefined if the record ends before this field. */
   readonly acknowledged: number | undefined;
 }
 
@@ -198,7 +198,7 @@ function toState(value: unknown): StoredState {
   if (!Array.isArray(value) || !isRanges(value[0])) throw corrupt('state');
   const held = value[0];
   const [, seen, origin, unsure = NO_RANGES, written = 0, ...rest] = value as unknown[];
-  const [floor = legacyFloorOf(held), contested = NO_CLOCK, acknowledged] = rest;
+  const [floor = assumedFloorOf(held), contested = NO_CLOCK, acknowledged] = rest;
   if (!isClock(seen) || !isClock(floor) || !isClock(contested)) throw corrupt('state');
   if (!isRanges(unsure) || !isNonNegativeInteger(written)) throw corrupt('state');
   if (origin !== undefined && !isOrigin(origin)) throw corrupt('state');
@@ -206,8 +206,8 @@ function toState(value: unknown): StoredState {
   return { held, seen, origin, unsure, written, floor, contested, acknowledged };
 }
 
-/** Legacy records have no floor, so any of their writes may be a tombstone that was removed. */
-function legacyFloorOf(held: Ranges): VectorClock {
+/** Returns the floor for a record that stores none. Any of its writes may be a tombstone that was removed. */
+function assumedFloorOf(held: Ranges): VectorClock {
   return new WriteSet(held).clock;
 }
 
@@ -215,12 +215,12 @@ function toRedo(value: unknown, name: string): Redo[] {
   if (!Array.isArray(value)) throw corrupt(name);
   return value.map((part: unknown): Redo => {
     if (!Array.isArray(part)) throw corrupt(name);
-    // Legacy records have no `dropped` field.
+    // A stored part may end before `dropped` or `floor`.
     const [kind, payload, seen, dropped = NO_RANGES, floor] = part as unknown[];
     if ((kind === 'entries' || kind === 'versions') && isBinary(payload)) return [kind, payload];
     if (kind !== 'held' || !isRanges(payload) || !isClock(seen) || !isRanges(dropped)) throw corrupt(name);
     if (floor === undefined || isClock(floor))
-      return [kind, payload, seen, dropped, floor ?? legacyFloorOf(payload)];
+      return [kind, payload, seen, dropped, floor ?? assumedFloorOf(payload)];
     throw corrupt(name);
   });
 }

@@ -112,7 +112,7 @@ export class ServerState {
     this.#floor = stored?.floor ?? NO_CLOCK;
     this.#contested = stored?.contested ?? NO_CLOCK;
     this.versions = new VersionStore(store, options.cacheBytesMax);
-    // Legacy records do not list the writes of unfinished transfers.
+    // A state record without `unsure` does not list the writes of unfinished transfers.
     const { origins, counters } = this.versions.index.notIn(this.applied);
     for (const [index, dotOrigin] of origins.entries()) this.applied.add(dotOrigin, counters[index]!);
     this.log = new WriteLog(options.writeLogBytesMax);
@@ -130,7 +130,7 @@ export class ServerState {
       this.#carryOver(records);
     }
     this.#counter = this.held.upTo(origin);
-    // A legacy journal keeps exactly the writes that are not acknowledged.
+    // If the state record lacks `acknowledged`, the journal keeps exactly the writes that are not acknowledged.
     const acknowledged = stored?.acknowledged ?? (records.log[0]?.first ?? this.#counter + 1) - 1;
     this.acknowledged = (stored?.origin ?? origin) === origin ? Math.min(acknowledged, this.#counter) : 0;
   }

@@ -25,7 +25,7 @@ import { type Progress, throwIfAborted } from './progress.ts';
  * If the header names a key, each frame after it is encrypted, and bound to the header and its position. The last of
  * them is empty, so that missing frames are detected.
  *
- * The format is that of the data folders of the release that has written the file, so that an earlier release rejects
+ * The format is that of the data folders of the release that has written the file, so that a reader of a lower format rejects
  * records that it would misread. All earlier formats have the same layout. A line break follows the digit of 1, 2 and 3.
  */
 const SIGNATURE = /^synod backup (\d+)/;

@@ -44,7 +44,7 @@ export interface PackOptions {
   /** Converts a path in the packed value to the path that the user would recognize. */
   readonly pathOf: (path: Path) => Path;
   /**
-   * Whether to warn instead of throwing for values that the legacy format rejected. Used for data that
+   * Whether to warn instead of throwing for values that format 4 rejected. Used for data that
    * was never stored in that format.
    */
   readonly isTolerant?: boolean;

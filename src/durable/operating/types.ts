@@ -253,8 +253,8 @@ export interface DeadLetterFilter {
 /** An event that was not processed. */
 export interface DeadLetter<Name extends string = string> {
   /**
-   * When the dead letter was recorded, in milliseconds since the Unix epoch. Undefined if an earlier release did
-   * not store the time.
+   * When the dead letter was recorded, in milliseconds since the Unix epoch. Undefined if the stored record
+   * has no time.
    */
   readonly at: number | undefined;
   readonly machine: Name;

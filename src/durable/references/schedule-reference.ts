@@ -58,7 +58,7 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
    * `input: undefined` removes the input. Any other field that is `undefined` keeps its value. Concurrent updates of
    * different fields all take effect.
    *
-   * If an earlier release has stored an expression or a time zone that `set` now rejects, `update` can still change the
+   * If the stored schedule has an expression or a time zone that `set` rejects, `update` can still change the
    * other fields.
    *
    * @throws BadOptionError or InvalidDataError as {@link set} does.

@@ -1,5 +1,5 @@
 // The machines module of runs with chains or restores. A shard stores a record for each exported machine, so adding
-// these machines to the usual module would change the frames in the traces of earlier releases.
+// these machines to the usual module would change the frames of all other runs, and so their recorded traces.
 import { createLink, type Link } from './chains/link-machine.ts';
 import { createWallet, type Wallet } from './restores/wallet-machine.ts';
 import { environmentsOf } from './simulated-machines.ts';

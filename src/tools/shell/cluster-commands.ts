@@ -83,7 +83,7 @@ export function readCommand<Session>(
       text,
       ...withHint(() => bindCommand(word, command, line, scope), language.otherMeaningOf(word)),
     };
-  // Such a command has always succeeded if it has nothing to do, as for a node that is already up.
+  // Despite the obstacle, the command succeeds if it has nothing to do, as for a node that is already up.
   try {
     const { values, act } = bindCommand(word, command, line, scope);
     const explain = (error: unknown): never => {

@@ -1,4 +1,4 @@
-import { unpackLegacy } from '../migrations/unversioned-data.ts';
+import { unpackUnversioned } from '../migrations/unversioned-data.ts';
 import type { Codec, Codecs } from './codecs.ts';
 import type { DataLoss } from './data-loss.ts';
 import { FORMAT_BYTE } from './tags.ts';
@@ -49,14 +49,14 @@ export class DataCodec {
   }
 
   /**
-   * Unpacks bytes in the current or the legacy format. The result shares no memory with `bytes`.
+   * Unpacks bytes in the current format, or in format 4, which has no format byte. The result shares no memory with `bytes`.
    *
    * @throws Error if the bytes are corrupt, or if a required codec is missing or throws.
    */
   unpack(bytes: Uint8Array): unknown {
     if (bytes[0] !== FORMAT_BYTE) {
-      const legacy = unpackLegacy(bytes);
-      return trackReferences(legacy.value, legacy.hasReferences);
+      const unversioned = unpackUnversioned(bytes);
+      return trackReferences(unversioned.value, unversioned.hasReferences);
     }
     const reader = new ValueReader(bytes, this.#codecs, this.#isLenient);
     const value = reader.read();

@@ -15,7 +15,7 @@ export interface DataLoss {
   readonly what: string;
   /** Describes the part after unpacking, for example 'undefined' or 'a plain object'. */
   readonly becomes: string;
-  /** Whether the legacy format accepted such a value without throwing. */
+  /** Whether format 4 accepted such a value without throwing. */
   readonly wasAccepted: boolean;
 }
 

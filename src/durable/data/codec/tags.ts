@@ -14,7 +14,7 @@
  * The tag values are stored on disk and must never change.
  */
 
-/** MessagePack never uses this byte, so data in the legacy format never starts with it. */
+/** MessagePack never uses this byte, so data in format 4 never starts with it. */
 export const FORMAT_BYTE = 0xc1;
 
 /** The lowest tag. MessagePack encodes the integers from -32 to -1 in a single byte. */

@@ -200,7 +200,7 @@ export class ValueWriter {
     this.#enter('error', error, keys, keys.length);
   }
 
-  /** Writes a class instance that has no codec, with the same conversions as the legacy format. */
+  /** Writes a class instance that has no codec, with the same conversions as format 4. */
   #writeUnknown(value: object, what: string, builtIn: BuiltInClass | undefined, toJsonCalls: number): void {
     if (isChildInError(this.#frame)) this.#drop(value, what);
     else if (Array.isArray(value)) {
@@ -333,7 +333,7 @@ function isRealUrl(value: URL): boolean {
 function hasCustomToJson(value: object, builtIn: BuiltInClass | undefined): value is { toJSON(): unknown } {
   const method: unknown = Reflect.get(value, 'toJSON');
   if (typeof method !== 'function') return false;
-  // The legacy format used the inherited `toJSON` for subclasses of URL, but not for subclasses of Date or
+  // Format 4 used the inherited `toJSON` for subclasses of URL, but not for subclasses of Date or
   // Buffer.
   return (
     builtIn === undefined || builtIn === URL || method !== Reflect.get(builtIn.prototype as object, 'toJSON')

@@ -40,7 +40,7 @@ function stepsOf({ kind, source, keys, index }: WalkFrame): Path {
 
 /**
  * Returns whether the current child is inside a property of an error, where class instances often reference
- * sockets and requests. `cause` and `errors` are exempt, because the legacy format saved the instances in
+ * sockets and requests. `cause` and `errors` are exempt, because format 4 saved the instances in
  * them and machines may depend on that.
  */
 export function isChildInError(frame: WalkFrame | undefined): boolean {
@@ -51,7 +51,7 @@ export function isChildInError(frame: WalkFrame | undefined): boolean {
 }
 
 /**
- * Returns whether the legacy format skipped the current child, and therefore accepted even a symbol there.
+ * Returns whether format 4 skipped the current child, and therefore accepted even a symbol there.
  */
 export function wasChildIgnored(innermost: WalkFrame | undefined): boolean {
   if (innermost?.isInError === true) return true;

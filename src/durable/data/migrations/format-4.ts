@@ -14,15 +14,15 @@ import { FORMAT_4_INCARNATION } from './format-4-names.ts';
 const FENCE: JournalKey = ['client', 'format 5'];
 const TRUNCATED_LIST = Uint8Array.of(0x91);
 
-type LegacyInput = { readonly path: ChildPath } & (
+type Format4Input = { readonly path: ChildPath } & (
   | { readonly event: EventObject }
   | { readonly timer: number }
 );
-type LegacyEntry =
+type Format4Entry =
   | readonly [kind: 'start', machine: string, id: string, input: unknown]
   | readonly [kind: 'send', machine: string, id: string, event: EventObject, path?: ChildPath]
   | readonly [kind: 'stop', machine: string, id: string]
-  | readonly [kind: 'input', machine: string, id: string, input: LegacyInput];
+  | readonly [kind: 'input', machine: string, id: string, input: Format4Input];
 
 export interface Conversion {
   readonly writes: JournalWrite[];
@@ -44,7 +44,7 @@ export function convertFormat4(journal: JournalView): Conversion | undefined {
       return { key, value: codec.unpack(bytes) };
     });
   const convert = (list: unknown) =>
-    (list as readonly LegacyEntry[]).map((entry) => operationOf(entry, codec));
+    (list as readonly Format4Entry[]).map((entry) => operationOf(entry, codec));
 
   // Format 4 has no `mailbox` table, so the numbers start at 1.
   const operations = drainTable('inputs').flatMap(({ value }) => convert(value));
@@ -68,12 +68,12 @@ export function convertFormat4(journal: JournalView): Conversion | undefined {
 /** Returns the number of operations that wait for an actor in a journal that has not been converted. */
 export function mailboxDepthInFormat4(journal: JournalView, [machine, id]: ActorKey): number {
   const codec = new DataCodec(undefined, { isLenient: true });
-  return Array.from(journal.range(['inputs']), ([, bytes]) => codec.unpack(bytes) as readonly LegacyEntry[])
+  return Array.from(journal.range(['inputs']), ([, bytes]) => codec.unpack(bytes) as readonly Format4Entry[])
     .flat()
     .filter((entry) => entry[1] === machine && entry[2] === id).length;
 }
 
-function operationOf(entry: LegacyEntry, codec: DataCodec): Operation {
+function operationOf(entry: Format4Entry, codec: DataCodec): Operation {
   const [, machine, id] = entry;
   if (entry[0] === 'stop') return { kind: 'stop', machine, id };
   if (entry[0] === 'start') return { kind: 'start', machine, id, data: codec.pack(entry[3]) };

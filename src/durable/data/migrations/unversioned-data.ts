@@ -26,12 +26,12 @@ type StoredSynodError = [code: `SYNOD_${string}`, name: string, message: string,
 const unpackr = new Unpackr({ useRecords: true, moreTypes: true, mapsAsObjects: false, copyBuffers: true });
 let actorsRead = 0;
 
-export function unpackLegacy(bytes: Uint8Array): {
+export function unpackUnversioned(bytes: Uint8Array): {
   readonly value: unknown;
   readonly hasReferences: boolean;
 } {
   // msgpackr extensions are global. Registering them here, for reading only, avoids affecting processes that
-  // have no legacy data, and prevents the application's own extensions from decoding these types.
+  // have no data of format 4, and prevents the application's own extensions from decoding these types.
   addExtension({ type: SYNOD_ERROR_TYPE, read: readSynodError });
   addExtension({ type: ACTOR_TYPE, read: readActor });
   addExtension({ type: ERROR_TYPE, read: readError });

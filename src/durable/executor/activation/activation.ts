@@ -598,7 +598,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   #resume(
     stored: StoredSnapshot,
-    { saved, changes, lostDelays, endedDelays, isLegacy }: Reconciled,
+    { saved, changes, lostDelays, endedDelays, lacksDeclarations }: Reconciled,
     { reservations, senders, settled, isObserved, retry, trace }: Load,
   ): void {
     const isChanged = changes.length > 0;
@@ -618,7 +618,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       this.#reportUnreadable(stored, cause);
       return;
     }
-    const isAdapted = isChanged || isLegacy;
+    const isAdapted = isChanged || lacksDeclarations;
     const hasChanged = isAdapted || retry !== undefined || this.#instance.hasChanged;
     this.#reportState('loaded', hasChanged, { stored, isAdapted, isChanged });
   }

@@ -54,7 +54,7 @@ export class Plan {
   lastTimer: number;
   lastChild: number;
   /** Whether a running machine was saved without its entry times and declarations. */
-  isLegacy = false;
+  lacksDeclarations = false;
   hasFunctions = false;
 
   constructor(stored: SavedInstance, nowMs: number, deployedMs: number = nowMs) {

@@ -60,7 +60,7 @@ export interface Reconciled {
   /** The events of repeating delays that cannot start again after a skip. */
   readonly endedDelays: readonly string[];
   /** Whether the snapshot lacks entry times and declarations, and so is worth storing even without changes. */
-  readonly isLegacy: boolean;
+  readonly lacksDeclarations: boolean;
   /** Whether the actor runs a durable function, whose changes are not known yet. */
   readonly hasFunctions: boolean;
 }
@@ -96,7 +96,7 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
   );
   const { timers, lastTimer, lastChild, catchUps, changes, lostDelays, endedDelays } = plan;
   // Storing a snapshot under a new version would keep a migration that is added later from running.
-  const isLegacy = plan.isLegacy && !isNewVersion;
+  const lacksDeclarations = plan.lacksDeclarations && !isNewVersion;
   // The version of a function names the code that runs it, because `previous` selects by it.
   const savedVersion = age === 'older' || (past.isFunction && !isKept) ? machine.version : version;
   return {
@@ -112,7 +112,7 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
     changes,
     lostDelays,
     endedDelays,
-    isLegacy,
+    lacksDeclarations,
     hasFunctions: plan.hasFunctions,
   };
 }
@@ -180,7 +180,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
 function reconcileStates(comparison: Comparison, plan: Plan): SavedMachine {
   const { path, past, saved, olds, states, added } = comparison;
   if (past.entered === undefined) {
-    plan.isLegacy = true;
+    plan.lacksDeclarations = true;
     inferDeclarations(comparison, plan);
   }
   reconcileDelays(comparison, plan);

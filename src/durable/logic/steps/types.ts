@@ -362,8 +362,8 @@ export interface StoredStep extends StepName {
   /** Describes the error of the last attempt that failed, if the step had several attempts. */
   readonly lastError?: AttemptError;
   /**
-   * Set if a deploy without `strictDeploys` has removed the step, until the function asks for it again. It also accompanies
-   * `isAhead`, which earlier releases do not know.
+   * Set if a deploy without `strictDeploys` has removed the step, until the function asks for it again. It is also set
+   * whenever `isAhead` is.
    */
   readonly isDetached?: true;
   /** Set if such a deploy was accepted on the guess that the function will reach the step, until it has. */

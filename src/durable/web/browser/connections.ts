@@ -245,7 +245,7 @@ class Connection {
       this.#openIn(backoffMs(this.#failures++));
     }
     if (error === undefined) return;
-    // An earlier release or the application's middleware does not know the path. Each route gives its own answer.
+    // The server or the application's middleware may not know the path. Each route gives its own answer.
     const isSharingRejected = carried.length > 1 && (!isTemporary(error) || error.status === 500);
     if (isSharingRejected) {
       for (const { endpoint } of this.#members) {

@@ -15,7 +15,7 @@ import { userCodeOf } from '../../../../src/durable/executor/module/machines-mod
 import { reconcile } from '../../../../src/durable/executor/reconcile/reconcile.ts';
 import { RemoteActor } from '../../../../src/durable/logic/remote-actor.ts';
 import { INIT } from '../../../../src/durable/messages/child-events.ts';
-import { legacyOf } from './reconcile/deployed-actor.ts';
+import { withoutDeclarations } from './reconcile/deployed-actor.ts';
 
 /** A test machine and the events to send to it. */
 export interface Specimen {
@@ -222,7 +222,10 @@ async function runBoth(
         nowMs: clock.now(),
       };
       const { saved, changes } = reconcile(stored, options);
-      const legacy = reconcile({ ...stored, snapshot: legacyOf(stored.snapshot as SavedMachine) }, options);
+      const legacy = reconcile(
+        { ...stored, snapshot: withoutDeclarations(stored.snapshot as SavedMachine) },
+        options,
+      );
       // A transition to a history state can make XState exit a state's invocations and leave the state active.
       const hasHistory = Object.keys(ours.snapshot.historyValue).length > 0;
       if (changes.length > 0 || (legacy.changes.length > 0 && !hasHistory))

@@ -17,7 +17,7 @@ CREATE TABLE ${s}.keys (name text PRIMARY KEY, verifier text, state text NOT NUL
 export function keyRoutines(s: string, begin: string): string {
   const raise = (message: string, ...values: string[]): string =>
     `RAISE USING ERRCODE = '${KEY_ERROR}', MESSAGE = format(${[`'${message}'`, ...values].join(', ')});`;
-  // The details of a process that runs an earlier release are missing.
+  // A member may have no row in `member_details`.
   const other = (condition: string): string => `SELECT
       CASE WHEN d.id IS NULL THEN 'a process with an earlier release' ELSE format('the process %s on %s', d.pid, d.host) END
     INTO other FROM ${s}.members m LEFT JOIN ${s}.member_details d USING (id)

@@ -6,7 +6,7 @@ import { actorOf, fromOutput, fromRequest } from '../../../../../src/durable/log
 import type { MachineRecords } from '../../../../../src/durable/shard/storage/machine-records.ts';
 import { patch } from '../../../tools/simulation/support/actor-bugs.ts';
 import { prototypeOf } from '../../../tools/simulation/support/retry-bugs.ts';
-import { legacyOf } from '../reconcile/deployed-actor.ts';
+import { withoutDeclarations } from '../reconcile/deployed-actor.ts';
 import { DeployWorld } from './deploy-world.ts';
 import type { Release } from './deployed-machines.ts';
 import { releaseOf } from './releases.ts';
@@ -66,7 +66,7 @@ describe('the reload after a deploy', () => {
     const withoutEntries = patch(instance, {
       save(this: Instance, snapshot) {
         const saved = save.call(this, snapshot);
-        return { ...saved, snapshot: legacyOf(saved.snapshot as SavedMachine) };
+        return { ...saved, snapshot: withoutDeclarations(saved.snapshot as SavedMachine) };
       },
     });
     const records = await prototypeOf<MachineRecords>('shard/storage/machine-records', 'MachineRecords');

@@ -43,9 +43,9 @@ const migrating = (module: Module, main: (snapshot: never) => unknown) => ({
 const to = (value: unknown) => (snapshot: object) => ({ ...snapshot, value });
 
 /** Runs `before` for 100 ms, and `after` for a long time. */
-async function logOf(before: Module, after: Module, isLegacy = false): Promise<string[]> {
+async function logOf(before: Module, after: Module, lacksDeclarations = false): Promise<string[]> {
   await actor.start(before).pass(100);
-  actor.stop(isLegacy).deploy(after);
+  actor.stop(lacksDeclarations).deploy(after);
   await actor.pass(10_000);
   return log;
 }

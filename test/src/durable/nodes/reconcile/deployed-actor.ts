@@ -89,12 +89,12 @@ export class DeployedActor {
     await settle();
   }
 
-  /** Saves and stops the actor. With `isLegacy`, saves it without the data that earlier releases lack. */
-  stop(isLegacy = false): this {
+  /** Saves and stops the actor. With `lacksDeclarations`, saves it without its entry times and declarations. */
+  stop(lacksDeclarations = false): this {
     const instance = this.#instance;
     if (instance === undefined) return this;
     const saved = instance.save();
-    const snapshot = isLegacy ? legacyOf(saved.snapshot as SavedMachine) : saved.snapshot;
+    const snapshot = lacksDeclarations ? withoutDeclarations(saved.snapshot as SavedMachine) : saved.snapshot;
     this.#stored = codec.pack(toStored({ ...saved, snapshot }, this.#version));
     const mailbox = this.#mailbox.map(({ between: _, ...input }) => input);
     this.#instance = undefined;
@@ -152,7 +152,7 @@ export function withSource<Run extends object>(run: Run, source: string): Run {
 }
 
 /** Returns a snapshot as earlier releases stored it. */
-export function legacyOf({
+export function withoutDeclarations({
   entered: _,
   declared: __,
   version: ___,
@@ -162,7 +162,7 @@ export function legacyOf({
   if (saved.children === undefined) return saved;
   const children = Object.entries(saved.children)
     .filter(([, child]) => child.unlistedId === undefined)
-    .map(([id, child]) => [id, { ...child, snapshot: legacyOf(child.snapshot) }]);
+    .map(([id, child]) => [id, { ...child, snapshot: withoutDeclarations(child.snapshot) }]);
   return { ...saved, children: Object.fromEntries(children) };
 }
 
