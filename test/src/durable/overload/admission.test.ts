@@ -25,7 +25,9 @@ function behind(
   const link = {};
   const size = depths.reduce((sum, depth) => sum + depth, 0);
   const entries = { last: size, size, unloaded: new Map() };
-  const busy = depths.map((dispatched) => ({ dispatched, mailbox: [{ operation: ASK, caller }] }));
+  const busy = depths.map((dispatched) => ({
+    mailbox: Object.assign([{ operation: ASK, caller }], { dispatched }),
+  }));
   const clock = {
     nowMs: 0,
     turns: 0,

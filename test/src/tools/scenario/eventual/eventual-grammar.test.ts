@@ -54,7 +54,7 @@ describe('parsing scripts for the eventually consistent store', () => {
       mistakes('joinServer', 'fly 0', '', 'put 5 k', 'get x k', 'get 5 k w', 'stabilize 1', 'sleep -1'),
     ).to.deep.equal([
       'f:1: missing argument s; write "joinServer s"',
-      'f:2: unknown command "fly". Use one of allClear, connect, crash, del, disconnect, get, join, move, printStore, restart, set, sleep',
+      'f:2: unknown command "fly". Use one of allClear, connect, crash, crashAfter, crashBefore, del, disconnect, drop, get, join, move, pass, printStore, restart, set, sleep',
       'f:4: missing argument value; write "put c key value"',
       'f:5: id c must be a non-negative integer, not "x"',
       'f:6: unexpected extra argument "w"; write "get c key"',
