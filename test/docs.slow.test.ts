@@ -295,7 +295,7 @@ describe('the pages of the docs', () => {
 
   it('name an existing invariant or test file for each guarantee', () => {
     const [guarantees] = textOf('docs/reference/guarantees.md').split('## What Synod cannot prevent');
-    const simulator = filesUnder('src/tools/simulation').map(textOf).join();
+    const simulator = filesUnder('src/protocols/durable').map(textOf).join();
     const tests = filesUnder('test/src/durable');
     const rows = guarantees!.split('\n').filter((line) => line.includes('**'));
     expect(rows).not.to.be.empty;
