@@ -26,7 +26,8 @@ export { type InspectionObserver, toStately } from './to-stately.ts';
 const EXPECTED = 'the result of `startProgram`, `createCluster` or `createActorSystem`';
 
 /** A system that {@link openInspector} can show: the result of `startProgram`, `createCluster` or `createActorSystem`. */
-export type InspectedSystem = NodeGroup | Pick<NodeGroup, keyof NodeGroup> | { readonly cluster: Cluster };
+export type InspectedSystem =
+  NodeGroup | Omit<NodeGroup, 'crashBefore' | 'crashAfter'> | { readonly cluster: Cluster };
 
 /**
  * Starts a web server that shows the statecharts of a running system and lets you inject faults. Open the

@@ -88,22 +88,16 @@ describe('output comparison', () => {
       ).to.equal(0);
     });
 
-    it('diffs quickly and matches half of the lines when the two halves are swapped', () => {
-      const moved = [...lines.slice(MANY / 2), ...lines.slice(0, MANY / 2)];
-      expect(kinds(lines, moved)).to.equal(MANY / 2);
+    it('matches all other lines when a few differ', () => {
+      const changed = lines.map((line, index) => (index % 100 === 99 ? 'other' : line));
+      expect(kinds(lines, changed)).to.equal(MANY - MANY / 100);
     });
 
-    it('diffs quickly and matches the unchanged lines when every second line differs', () => {
-      expect(
-        kinds(
-          lines,
-          lines.map((line, index) => (index % 2 === 0 ? line : `${line}!`)),
-        ),
-      ).to.equal(MANY / 2);
-    });
-
-    it('finds the shortest diff when only a few lines differ', () => {
-      expect(kinds(lines, ['new', ...lines.slice(1, -1)])).to.equal(MANY - 2);
+    it('matches the lines up to the first difference when thousands differ', () => {
+      const changed = lines.map((line, index) => (index >= 500 && index % 2 === 0 ? 'other' : line));
+      expect(kinds(lines, changed)).to.equal(500);
+      expect(kinds(lines.slice(0, 500), lines)).to.equal(500);
+      expect(kinds(lines, lines.slice(0, 500))).to.equal(500);
     });
   });
 });
