@@ -101,10 +101,10 @@ export type {
 export { PostgresError } from './durable/backends/postgres/errors.ts';
 export type { PostgresOptions } from './durable/backends/postgres/options.ts';
 export type {
+  PostgresActorSystem,
   PostgresActorSystemStatus,
   ProcessStatus,
-} from './durable/backends/postgres/postgres-backend.ts';
-export type { PostgresActorSystem } from './durable/backends/postgres/start-postgres.ts';
+} from './durable/backends/postgres/postgres-actor-system.ts';
 export type {
   RestoredPostgresBackup,
   RestorePostgresOptions,

@@ -151,6 +151,15 @@ describe('the package that npm pack creates', () => {
       expect(execFileSync(process.execPath, ['main.mjs'], { cwd, encoding: 'utf8' })).to.equal('7\n');
     });
 
+  it('has declarations that import only XState and Node.js, except those for Mocha', () => {
+    const imports = /^(?:import|export|\}).* from '([^.].*)';$|\bimport\("([^.][^"]*)"\)/gm;
+    const packages = files
+      .filter((file) => file.endsWith('.d.ts') && !file.startsWith('dist/src/tools/mocha/'))
+      .flatMap((file) => [...readFileSync(installed(file), 'utf8').matchAll(imports)])
+      .map(([, named, inline]) => named ?? inline!);
+    expect([...new Set(packages)].filter((name) => !name.startsWith('node:'))).to.deep.equal(['xstate']);
+  });
+
   it('has TSDoc in its declarations', () => {
     const declarations = readFileSync(installed('dist/src/durable/create-actor-system.d.ts'), 'utf8');
     expect(declarations).to.match(/@example[\s\S]*\*\/\nexport declare function createActorSystem/);

@@ -9,7 +9,7 @@ import {
 } from '../cluster/connect-cluster.ts';
 import type { ThreadOptions } from '../cluster/start-on-threads.ts';
 import type { PostgresTarget } from './backends/postgres/options.ts';
-import type { PostgresActorSystem } from './backends/postgres/start-postgres.ts';
+import type { PostgresActorSystem } from './backends/postgres/postgres-actor-system.ts';
 import { openReplicated, type ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
 import { loadMachines, URL_RULE } from './client/machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';

@@ -19,7 +19,7 @@ import { THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts
 import type { BackendOptions } from './backends/backend-options.ts';
 import { startLocal } from './backends/local/start-local.ts';
 import type { PostgresTarget } from './backends/postgres/options.ts';
-import type { PostgresActorSystem } from './backends/postgres/start-postgres.ts';
+import type { PostgresActorSystem } from './backends/postgres/postgres-actor-system.ts';
 import type { ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
 import type { ReplicateMemberOptions, ReplicateOptions } from './backends/replicated/start-replicated.ts';
 import { loadMachines, type MachinesModule, URL_RULE } from './client/machines-module.ts';

@@ -13,7 +13,8 @@ import type { Validator } from '../fleet/exchange/inbox-rows.ts';
 import { clientIdOf } from '../fleet/leases/plan.ts';
 import type { MemberActors } from './member/member-program.ts';
 import { type PostgresSettings, postgresSettings, withVisibleKey } from './options.ts';
-import { type PostgresActorSystemStatus, PostgresBackend } from './postgres-backend.ts';
+import type { PostgresActorSystem } from './postgres-actor-system.ts';
+import { PostgresBackend } from './postgres-backend.ts';
 import { releaseOf } from './release.ts';
 import { serveSchemas } from './schema-bridge.ts';
 import { InboxConnection } from './sql/inbox-connection.ts';
@@ -24,9 +25,6 @@ import { backUpSchema } from './stored/back-up.ts';
 import { threadProgram } from './thread-program.ts';
 
 const NODE = '0';
-
-/** An actor system whose actors are stored in PostgreSQL, and shared among all processes that use the same schema. */
-export type PostgresActorSystem<Module> = ActorSystem<Module, PostgresActorSystemStatus>;
 
 /** Starts a process that runs its share of the actors. It creates the schema if necessary. */
 export function startPostgres<Module>(
