@@ -23,10 +23,9 @@ const LOADED_BY_PATH = [
   'src/tools/bench/actors/processes/part-process',
   'src/tools/bench/actors/workload-machines',
   'src/tools/bench/virtual-minute',
-  ...['durable', 'eventual', 'paxos', 'paxos-commit', 'raft', 'two-phase-commit'].map(
+  ...['durable', 'eventual', 'paxos', 'paxos-commit', 'raft', 'raft-members', 'two-phase-commit'].map(
     (folder) => `src/protocols/${folder}/definition`,
   ),
-  'src/protocols/raft/members-definition',
   ...['deploys', 'search'].flatMap((folder) =>
     [1, 2, 3].map((release) => `src/protocols/durable/${folder}/release-${release}`),
   ),

@@ -20,21 +20,21 @@ export const PROTOCOL_MODEL_NAMES = [...CLUSTER_PROTOCOL_NAMES, 'raft-members'] 
 /** The name of a built-in protocol that the model checker can explore. */
 export type ProtocolModelName = (typeof PROTOCOL_MODEL_NAMES)[number];
 
-const MODULES: Readonly<Record<SimulatedProtocolName | ProtocolModelName, string>> = {
-  paxos: 'paxos/definition',
-  raft: 'raft/definition',
-  'raft-members': 'raft/members-definition',
-  '2pc': 'two-phase-commit/definition',
-  'paxos-commit': 'paxos-commit/definition',
-  eventual: 'eventual/definition',
-  actors: 'durable/definition',
+const FOLDERS: Readonly<Record<SimulatedProtocolName | ProtocolModelName, string>> = {
+  paxos: 'paxos',
+  raft: 'raft',
+  'raft-members': 'raft-members',
+  '2pc': 'two-phase-commit',
+  'paxos-commit': 'paxos-commit',
+  eventual: 'eventual',
+  actors: 'durable',
 };
 
 /** Returns the URL of the module that exports a protocol. A reference that is no built-in name is such a URL. */
 export function moduleOfProtocol(reference: string): string {
-  if (!Object.hasOwn(MODULES, reference)) return reference;
-  const path = MODULES[reference as keyof typeof MODULES];
-  return new URL(`../protocols/${path}${extname(import.meta.url)}`, import.meta.url).href;
+  if (!Object.hasOwn(FOLDERS, reference)) return reference;
+  const folder = FOLDERS[reference as keyof typeof FOLDERS];
+  return new URL(`../protocols/${folder}/definition${extname(import.meta.url)}`, import.meta.url).href;
 }
 
 /** The options of `createCluster` that select a protocol. */
