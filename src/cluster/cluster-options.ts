@@ -84,6 +84,8 @@ const SERVERS: Rule = {
  */
 const UNUSED_RULES = { application: anything, coordinator: anything };
 
+const PAXOS_COMMIT_NODES = whole(TRANSACTION_NODES_MIN, HANDED_OUT_MAX + 1);
+
 /** The option rules of each protocol, independent of the world that the cluster runs in. */
 const PROTOCOL_RULES: Readonly<Record<string, (coordinator: unknown) => Rules<object>>> = {
   paxos: () => ({
@@ -101,7 +103,7 @@ const PROTOCOL_RULES: Readonly<Record<string, (coordinator: unknown) => Rules<ob
   '2pc': (coordinator: unknown) => ({
     ...GROUP_RULES,
     nodes: required(
-      whole(TRANSACTION_NODES_MIN, coordinator === 'replicated' ? HANDED_OUT_MAX + 1 : NODES_MAX),
+      coordinator === 'replicated' ? PAXOS_COMMIT_NODES : whole(TRANSACTION_NODES_MIN, NODES_MAX),
     ),
     coordinator: oneOf(COORDINATOR_KINDS),
     settings: coordinator === 'replicated' ? PAXOS_COMMIT_RULE : TWO_PHASE_COMMIT_RULE,
@@ -149,4 +151,7 @@ export function checkMemberOptions(options: unknown, world: Rules<object>): void
   const { protocol, coordinator } = options as { readonly protocol: string; readonly coordinator?: unknown };
   const { nodes: __, ...rules } = PROTOCOL_RULES[protocol]!(coordinator) as Readonly<Record<string, Rule>>;
   checkOptions(optionsOf({ ...UNUSED_RULES, ...rules, ...world, protocol: PROTOCOL }), options);
+  if (protocol !== '2pc' || coordinator !== 'replicated') return;
+  const { members } = options as { readonly members: object };
+  checkOption(PAXOS_COMMIT_NODES, Object.keys(members).length, 'the number of members');
 }

@@ -272,6 +272,7 @@ export abstract class NodeGroup implements AsyncDisposable {
    * Crashes a node just before it next sends a message of this type to another node.
    * @param message A message type of the protocol, such as `p2a`, `appendEntries`, `VOTE-REQ` or `entries`.
    * @throws BadOptionError, which lists the types, if the protocol has no such message.
+   * @throws NodeDownError if the node is not running.
    */
   crashBefore(node: number, message: string): void {
     this.#crashAtMessage(node, 0, message);
@@ -537,7 +538,9 @@ export abstract class NodeGroup implements AsyncDisposable {
     this.calls.assertOpen('scheduling a crash');
     const known = this.messageTypes;
     checkOption(required(known === undefined ? text : oneOf(known)), type, 'message');
-    this.crashWhenSent(this.nameOf(node), count, [type]);
+    const name = this.nameOf(node);
+    if (!this.topology.isUp(name)) throw new NodeDownError(name);
+    this.crashWhenSent(name, count, [type]);
   }
 
   /**

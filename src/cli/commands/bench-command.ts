@@ -47,8 +47,9 @@ import { benchFolderOf, benchModule, checkBenchFlags } from '../bench-module.ts'
 import { journalOption } from '../input.ts';
 import { addressList, withNetworkOptions } from '../network-arguments.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
-import { type AnyRow, drawRows, nameOf } from '../output/bench-tables.ts';
+import { type AnyRow, drawRows } from '../output/bench-tables.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
+import { protocolNameOf } from '../output/protocol-name.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { protocolAmong } from '../protocol-option.ts';
 import { nodesOn, testbedIn, withTestbedOptions } from '../testbed-arguments.ts';
@@ -308,7 +309,7 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   const note = (line: string) => void notes.push(line);
   for (const [index, system] of systems.entries()) {
     const progress = (what: string, done: number) =>
-      bar.update((index + done) / systems.length, `${nameOf(system)}: ${what}`);
+      bar.update((index + done) / systems.length, `${protocolNameOf(system)}: ${what}`);
     const dataDir = join(folder?.path ?? '', String(index));
     if (folder !== undefined) makeFolder(dataDir);
     for await (const row of rowsOf(system, options, { dataDir, signal, progress, note })) {

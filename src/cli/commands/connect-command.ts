@@ -10,6 +10,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
+import { protocolNameOf } from '../output/protocol-name.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { writeError } from '../output/streams.ts';
 
@@ -42,7 +43,7 @@ async function connect(
     input,
     output: process.stdout,
     errors: process.stderr,
-    greeting: `${cluster.nodes.length} nodes running ${cluster.protocol}`,
+    greeting: `${cluster.nodes.length} nodes running ${protocolNameOf(cluster)}`,
     historyFile: undefined,
     signal,
   };

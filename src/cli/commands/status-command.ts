@@ -13,6 +13,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
+import { protocolNameOf } from '../output/protocol-name.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
@@ -53,7 +54,7 @@ export function statusCommand(setExitStatus: (status: number) => void): Command 
       { isForStatus: true },
     );
     const id = cluster.id === undefined ? '' : ` in cluster ${cluster.id}`;
-    note(`synod: ${await countMembers(cluster)} nodes running ${cluster.protocol}${id}`);
+    note(`synod: ${await countMembers(cluster)} nodes running ${protocolNameOf(cluster)}${id}`);
     const isServing = await printStatusOf(cluster);
     for (const node of cluster.nodes) {
       const reason = cluster.whyDown(node);

@@ -14,6 +14,7 @@ import type { FaultRow, ProgramRow } from '../../tools/bench/programs/program-be
 import type { RateRow } from '../../tools/bench/rates.ts';
 import { RATED_OPERATIONS } from '../../tools/bench/rates.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
+import { protocolNameOf } from './protocol-name.ts';
 
 export type AnyRow =
   | BenchRow
@@ -27,17 +28,6 @@ export type AnyRow =
   | PostgresRow
   | ActorRow
   | ManyActorsRow;
-
-/** Returns the display name of a measured system. */
-export function nameOf({
-  protocol,
-  coordinator,
-}: {
-  readonly protocol: string;
-  readonly coordinator?: string;
-}): string {
-  return coordinator === 'replicated' ? `${protocol}, replicated` : protocol;
-}
 
 /** A heading, and a function that returns the cell of a row, or undefined to leave it empty. */
 type Column<Row> = readonly [
@@ -249,7 +239,7 @@ function grouped(number: number): string {
 
 export function drawRates(rows: readonly (RateRow | ProgramRow)[]): string {
   return drawTable(rows, [
-    ['protocol', nameOf],
+    ['protocol', protocolNameOf],
     ['operation', (row) => row.operation],
     ['in flight', (row) => row.inFlight],
     ['per second', (row) => grouped(row.perSecond)],

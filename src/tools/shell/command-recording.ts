@@ -133,7 +133,7 @@ function scriptFileOf(name: string): string {
 function headingsOf({ protocol, module }: CommandRecordingOptions, file: string): string[] {
   if (protocol !== 'module') return [`# protocol: ${protocol}`];
   const path = relative(dirname(file), pathOf(module) ?? resolve(module));
-  const prefix = isAbsolute(path) || path.startsWith(`..${sep}`) ? '' : './/';
+  const prefix = isAbsolute(path) || path.startsWith(`..${sep}`) ? '' : './';
   return [`# protocol: ${prefix}${path.replaceAll(sep, '/')}`];
 }
 

@@ -16,7 +16,7 @@ const FILE = '<prompt>';
 /** What the codes in the output of a script mean. */
 const CODES: Readonly<Record<string, string>> = {
   ERR_ACTOR: 'the actor does not exist',
-  ERR_CONN: 'no server could respond. Use restart or connect',
+  ERR_CONN: 'no server could respond. Use restart, connect or pass',
   ERR_DEP: 'the server lacks a write that this client has read or made. Use allClear, connect or move',
   ERR_KEY: 'the key has no value',
   UNKNOWN: 'no leader has responded, so the transaction may or may not be committed',

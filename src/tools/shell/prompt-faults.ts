@@ -3,7 +3,7 @@ import type { ProtocolKind } from '../scenario/actions.ts';
 import { type Commands, command, runningOn } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import { type Faults, faultCommands } from '../scenario/fault-commands.ts';
-import { node, requireUp, type ShellOutput, type ShellScope } from './shell-language.ts';
+import { node, type ShellOutput, type ShellScope } from './shell-language.ts';
 
 type FaultSession = ShellOutput & { readonly cluster: AnyCluster };
 
@@ -61,7 +61,6 @@ function describedFaults<Session extends FaultSession>(
 
     async crashAt(moment, id, message) {
       await effects.settle?.(session);
-      requireUp(cluster, id);
       cluster[moment](id, message);
       const when = moment === 'crashBefore' ? 'before' : 'after';
       const cause = protocol === 'module' ? 'request' : 'set';

@@ -20,6 +20,15 @@ describe('joinCluster without certificates', () => {
 });
 
 describe('the members option', () => {
+  it('is rejected if Paxos Commit would have one node', async () => {
+    const options = { protocol: '2pc', coordinator: 'replicated', node: 0, dataDir: 'nowhere' } as const;
+    const error = await joinCluster({ ...options, members: { 0: '127.0.0.1:7400' } }).catch((error) => error);
+    expect(error).to.have.property('code', 'SYNOD_BAD_OPTION');
+    expect(error)
+      .to.have.property('message')
+      .that.matches(/number of members.* 2 to 33/);
+  });
+
   it('is rejected if a node number occurs twice', async () => {
     const transport = nats({ servers: '127.0.0.1:0' });
     const options = { protocol: 'raft', node: 0, application: kv, dataDir: 'nowhere', transport } as const;

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -234,6 +234,24 @@ describe('the commands of the table', () => {
     expect(await type('status')).to.include('node 1 is blocked');
     expect(await type('restart 0', 'get a')).to.equal('a = 1');
     expect(await codeOf(type('voteNo 1', 'set a 2'))).to.equal('SYNOD_ABORTED');
+  });
+
+  it('refuse to schedule the crash of a node that is down, in a script', async () => {
+    await using master = new Master({ protocol: '2pc', journal: 'lmdb', warn() {} });
+    const type = typistOf(master);
+    await type('start 2 1', 'crash 1');
+    expect(await codeOf(type('crashBefore 1 VOTE-YES'))).to.equal('SYNOD_NODE_DOWN');
+  });
+
+  it('save the path of a module relative to the script', async () => {
+    await using cluster = await open('module');
+    const folder = newPath();
+    mkdirSync(folder);
+    const module = join(folder, 'protocol.mjs');
+    writeFileSync(module, `export * from '${MODULE.href}';`);
+    const shell = await ClusterShell.open(cluster, { inspect: async () => 'url', module });
+    await typistOf(shell)('crash 1', `save ${join(folder, 'a.test')}`);
+    expect(readFileSync(join(folder, 'a.test'), 'utf8')).to.match(/^# protocol: \.\/protocol\.mjs\n/);
   });
 
   it('cost only their own line if they are mistyped in a typed script, which is saved without them', async () => {
