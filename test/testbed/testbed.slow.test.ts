@@ -127,7 +127,7 @@ describe('a testbed with SSH and the packed package', () => {
       ['paxos', 'chat/bomb-after-one-p2a'],
       ['raft', 'chat/leader-cut-off'],
       ['2pc', 'two-phase-commit/a-follower-dies-after-its-vote-yes'],
-      ['2pc', 'paxos-commit/leader-crashes-after-responding'],
+      ['paxos-commit', 'paxos-commit/leader-crashes-after-responding'],
       ['eventual', 'eventual/middle-of-a-chain-crashes'],
     ] as const)
       it(`prints the solution of ${fixture} on ${protocol}`, async () => {
