@@ -289,7 +289,7 @@ describe('synod start with piped input', () => {
     expect(stdout).to.equal('a = 2\n');
     expect(stderr.trim().split('\n')).to.have.length(3);
     expect(stderr)
-      .to.match(/line 5: add is a command of raft and 2pc, not of Paxos Commit/)
+      .to.match(/line 5: add is a command of raft and 2pc, not of paxos-commit/)
       .and.to.match(
         /line 7: a change was not started and has no effect: no majority of the nodes is up.*SYNOD_NO_LEADER/,
       );
