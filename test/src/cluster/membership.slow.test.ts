@@ -122,17 +122,22 @@ describe('Raft membership with real threads and disks', () => {
 
   it('restores the latest membership when a data folder is reopened', async () => {
     const open = () => createCluster({ ...options, dataDir: folder() });
+    let kept: number[];
     {
       await using cluster = await open();
       const store = openKeyValueStore(await cluster.client());
       await store.put('key-0', 'value-0');
       await cluster.addNode();
-      await cluster.removeNode(await leaderOf(cluster));
-      await cluster.replaceNode(1);
+      // On a busy host, any node may have won an election.
+      const leader = await leaderOf(cluster);
+      const others = [0, 1, 2, 3].filter((node) => node !== leader);
+      await cluster.removeNode(leader);
+      await cluster.replaceNode(others[0]!);
+      kept = others.slice(1);
       await store.put('key-1', 'value-1');
     }
     await using cluster = await open();
-    await expectInSync(cluster, [2, 3, 4]);
+    await expectInSync(cluster, [...kept, 4]);
     const store = openKeyValueStore(await cluster.client());
     await expectAll(store, 2);
     expect(await cluster.addNode(), 'node numbers are never reused').to.equal(5);
