@@ -26,8 +26,8 @@ await client.put('anna', '100');
 late.put('anna', String(balance - 1));
 console.log(`late transaction: ${await late.commit()}, reason: ${late.abortReason}`);
 
-// A commit needs the vote of every follower, so writes abort while a follower is down.
+// A commit needs the vote of every follower, so writes fail while a follower is down.
 await cluster.crash(2);
-console.log(`without node 2: ${await client.put('anna', '0')}`);
+console.log(`without node 2: ${await client.put('anna', '0').catch((error) => error.code)}`);
 await cluster.restart(2);
 console.log(`with node 2: ${await client.put('anna', '0')}`);

@@ -52,6 +52,7 @@ export type { Client } from './client/client.ts';
 export type { ClientOptions, QueryOptions } from './client/client-options.ts';
 export type { EventualClient } from './client/eventual/eventual-client.ts';
 export type { StoreValue } from './client/eventual/steps.ts';
+export { AbortedError } from './client/transactions/aborted-error.ts';
 export type {
   AbortReason,
   Transaction,

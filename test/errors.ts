@@ -40,3 +40,10 @@ export function thrownBy<Reason = CodedError>(run: () => unknown): Reason {
 export function errorCode(error: unknown): string | undefined {
   return (error as CodedError | undefined)?.code;
 }
+
+/** Resolves with the result of a write, or with `'aborted'` if the write rejects because its transaction was aborted. */
+export function orAborted<Result>(write: Promise<Result>): Promise<Result | 'aborted'> {
+  return write.catch((error: CodedError) =>
+    error.code === 'SYNOD_ABORTED' ? 'aborted' : Promise.reject(error),
+  );
+}

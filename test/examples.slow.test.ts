@@ -21,7 +21,7 @@ const EXPECTED_OUTPUT: Record<string, readonly string[]> = {
     'transfer: committed',
     'anna has 6, ben has 4',
     'late transaction: aborted, reason: conflict',
-    'without node 2: aborted',
+    'without node 2: SYNOD_ABORTED',
     'with node 2: committed',
   ],
 };

@@ -7,6 +7,7 @@ import { BaseClient, type BaseClientDependencies } from '../base-client.ts';
 import { type ClientOptions, WAIT_OPTIONS } from '../client-options.ts';
 import type { Gateway } from '../gateway.ts';
 import { Requests } from '../requests.ts';
+import { AbortedError } from './aborted-error.ts';
 import { Commits, type Coordinators } from './commits.ts';
 import {
   checkKey,
@@ -94,8 +95,11 @@ export class TransactionClient extends BaseClient {
     return value ?? undefined;
   }
 
-  /** Sets a key in a transaction of its own. Fails in the same ways as {@link Transaction.commit}. */
-  put(key: string, value: Value, options?: TransactionOptions): Promise<TransactionOutcome> {
+  /**
+   * Sets a key in a transaction of its own. Fails in the same ways as {@link Transaction.commit}.
+   * @throws AbortedError if the transaction aborts, as it does while a follower is down.
+   */
+  put(key: string, value: Value, options?: TransactionOptions): Promise<'committed'> {
     // Avoid `async` and `Transaction` here: their promises and maps would dominate the client's cost per put.
     try {
       this.assertOpen('a transaction');
@@ -103,20 +107,21 @@ export class TransactionClient extends BaseClient {
       checkValue(value);
       checkOptions(WAIT_OPTIONS, options);
       const transaction = transactionBytes({ reads: [], conditions: [], writes: [[key, value]] });
-      return this.#commits
-        .commit(transaction, options?.timeoutMs ?? this.timeoutMs)
-        .then(({ outcome }) => outcome);
+      return this.#commits.commit(transaction, options?.timeoutMs ?? this.timeoutMs).then((result) => {
+        if (result.outcome === 'aborted') throw new AbortedError(result.reason);
+        return result.outcome;
+      });
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  /**
-   * Deletes a key, if it exists, in a transaction of its own. Fails in the same ways as
-   * {@link Transaction.commit}.
-   */
-  async delete(key: string, options?: TransactionOptions): Promise<TransactionOutcome> {
-    return this.#autocommit((transaction) => transaction.delete(key), options);
+  /** Deletes a key, if it exists, in a transaction of its own. Fails in the same ways as {@link put}. */
+  async delete(key: string, options?: TransactionOptions): Promise<'committed'> {
+    const transaction = this.#separateTransaction();
+    transaction.delete(key);
+    if ((await transaction.commit(options)) === 'aborted') throw new AbortedError(transaction.abortReason);
+    return 'committed';
   }
 
   /**
@@ -130,7 +135,9 @@ export class TransactionClient extends BaseClient {
     value: Value,
     options?: TransactionOptions,
   ): Promise<TransactionOutcome> {
-    return this.#autocommit((transaction) => transaction.compareAndSet(key, expected, value), options);
+    const transaction = this.#separateTransaction();
+    transaction.compareAndSet(key, expected, value);
+    return transaction.commit(options);
   }
 
   protected endCalls(): void {
@@ -138,14 +145,10 @@ export class TransactionClient extends BaseClient {
     this.#reads.close();
   }
 
-  #autocommit(
-    change: (transaction: Transaction) => void,
-    options?: TransactionOptions,
-  ): Promise<TransactionOutcome> {
+  /** Returns a transaction that does not count as the client's open one. */
+  #separateTransaction(): Transaction {
     this.assertOpen('a transaction');
-    const transaction = this.#makeTransaction(() => {});
-    change(transaction);
-    return transaction.commit(options);
+    return this.#makeTransaction(() => {});
   }
 
   #makeTransaction(ended: () => void): Transaction {

@@ -1,5 +1,6 @@
 import type { Random } from '../../../actors/core/world.ts';
 import type { Value, Write } from '../../../machines/two-phase-commit/transaction.ts';
+import { AbortedError } from '../../client/transactions/aborted-error.ts';
 import type { TransactionClient } from '../../client/transactions/transaction-client.ts';
 import { NoFollowerError, NoLeaderError, TimeoutError, UnknownOutcomeError } from '../../errors.ts';
 import { pick } from '../../tools/simulation/pick.ts';
@@ -202,7 +203,7 @@ async function outcomeOf(
   try {
     return await outcome;
   } catch (error) {
-    if (error instanceof NoLeaderError) return 'aborted';
+    if (error instanceof AbortedError || error instanceof NoLeaderError) return 'aborted';
     if (error instanceof UnknownOutcomeError) return 'unknown';
     if (error instanceof TimeoutError) return undefined;
     throw error;

@@ -1,5 +1,6 @@
 import { SynodError } from '../../../actors/support/errors.ts';
-import type { AbortReason, Transaction } from '../../client/transactions/transaction.ts';
+import { AbortedError, describeAbort } from '../../client/transactions/aborted-error.ts';
+import type { Transaction } from '../../client/transactions/transaction.ts';
 import type { TransactionClient } from '../../client/transactions/transaction-client.ts';
 import type { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import {
@@ -19,20 +20,6 @@ import { node, requireUp, type ShellOutput, type ShellScope, statusCommand } fro
 import { printEntries, printEntry } from './shell-values.ts';
 
 const LEADER = 0;
-const ABORT_REASONS: Readonly<Record<AbortReason, string>> = {
-  condition: 'a condition did not hold',
-  conflict: 'a value that it read has changed; retry the transaction',
-  vote: 'a follower voted no',
-  timeout: 'a follower did not vote in time; restart or connect it',
-  malformed: 'the transaction exceeds a limit',
-};
-
-/** Thrown when a write outside an explicit transaction is aborted. */
-class AbortedError extends SynodError {
-  constructor(reason: AbortReason | undefined) {
-    super('SYNOD_ABORTED', `nothing was changed: ${describeAbort(reason)}`);
-  }
-}
 
 /** The cluster and client that the commands operate on. */
 export interface TransactionSystem {
@@ -251,8 +238,4 @@ function describeCrash(id: number, cluster: Session['cluster']): string {
 
 function followersUp(cluster: Session['cluster']): number[] {
   return cluster.nodes.filter((id) => id !== LEADER && cluster.isUp(id));
-}
-
-function describeAbort(reason: AbortReason | undefined): string {
-  return reason === undefined ? 'the reason is unknown' : ABORT_REASONS[reason];
 }

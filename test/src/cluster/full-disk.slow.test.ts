@@ -21,8 +21,9 @@ describe('a write to a full disk', () => {
     for (let number = 0; number < PUTS_MAX && refused === undefined; number++)
       refused = await put(`key ${number}`).then(
         () => undefined,
-        // A busy disk may cause a timeout before it is full.
-        (error: { code: string }) => (error.code === 'SYNOD_TIMEOUT' ? undefined : error),
+        // A busy disk may cause a timeout, or the abort of a transaction, before it is full.
+        (error: { code: string }) =>
+          ['SYNOD_TIMEOUT', 'SYNOD_ABORTED'].includes(error.code) ? undefined : error,
       );
     expect(refused).to.have.property('code', 'SYNOD_DISK_FULL');
     expect(refused).to.have.property('message').that.contains(folder).and.contains('raise journalBytesMax');

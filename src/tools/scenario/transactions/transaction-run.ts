@@ -1,6 +1,7 @@
 import type { RecordLine } from '../../../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../../../machines/two-phase-commit/transaction.ts';
 import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
+import { AbortedError } from '../../../client/transactions/aborted-error.ts';
 import type { Transaction, TransactionOutcome } from '../../../client/transactions/transaction.ts';
 import type { TransactionClient } from '../../../client/transactions/transaction-client.ts';
 import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
@@ -171,8 +172,9 @@ export class TransactionRun implements ScenarioRun {
     try {
       this.#print((await decide()) === 'committed' ? 'COMMIT' : 'ABORT');
     } catch (error) {
-      if (!hasCode(error, UNKNOWN)) throw error;
-      this.#print('UNKNOWN');
+      if (error instanceof AbortedError) this.#print('ABORT');
+      else if (hasCode(error, UNKNOWN)) this.#print('UNKNOWN');
+      else throw error;
     }
   }
 

@@ -45,7 +45,7 @@ describe('TransactionClient commits', () => {
       [['c', 'c']],
     ]);
     await stage.sendOutcomes(7, committed(3), [1, 'aborted', 'vote']);
-    expect(puts.map(({ ended }) => ended)).to.deep.equal(['aborted', undefined, 'committed']);
+    expect(puts.map(({ ended }) => ended)).to.deep.equal(['SYNOD_ABORTED', undefined, 'committed']);
     void stage.client.put('d', 'd');
     await stage.pass();
     expect(stage.commits()[0], 'all commits below 2 are answered').to.include({ first: 4, below: 2 });
@@ -259,7 +259,7 @@ describe('TransactionClient commits with a replicated coordinator', () => {
     await sendOutcomesFrom('1', stage, 7, committed(1));
     expect(put.ended).to.equal('committed');
     await sendOutcomesFrom('1', stage, 9, [1, 'aborted', 'vote']);
-    expect(next.ended).to.equal('aborted');
+    expect(next.ended).to.equal('SYNOD_ABORTED');
   });
 
   it('fail with an unknown outcome if the next leader has no record of them', async () => {

@@ -4,6 +4,7 @@ import type { CoordinatorKind } from '../../../../src/cluster/transactions/trans
 import { TransactionRoles } from '../../../../src/protocols/transactions/transaction-protocol.ts';
 import { WatchedTransactions } from '../../../../src/protocols/transactions/watched-transactions.ts';
 import { Runner } from '../../../../src/tools/simulation/runner.ts';
+import { codeOf } from '../../../errors.ts';
 
 class Stage implements AsyncDisposable {
   readonly world: WatchedTransactions;
@@ -82,6 +83,8 @@ describe('a client of a transaction cluster that is restored from a copy', () =>
     }
 
     await stage.restart(() => world.restore(copy));
-    expect(await stage.finish(client.put('key', 'new', { timeoutMs: 10_000 }))).to.equal('aborted');
+    expect(await codeOf(stage.finish(client.put('key', 'new', { timeoutMs: 10_000 })))).to.equal(
+      'SYNOD_ABORTED',
+    );
   });
 });

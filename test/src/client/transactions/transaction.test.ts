@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type Value, valueChecksum } from '../../../../machines/two-phase-commit/transaction.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../src/client/limits.ts';
-import { thrownBy } from '../../../errors.ts';
+import { rejectionOf, thrownBy } from '../../../errors.ts';
 import { contents, TransactionStage, track } from './transaction-stage.ts';
 
 /** Creates a test harness whose client has an open session. Reads are answered from `values`. */
@@ -239,5 +239,15 @@ describe('Transaction', () => {
     ]);
     await stage.sendOutcomes(7, [1, 'committed', 1], [2, 'committed', 2], [3, 'aborted', 'condition']);
     expect(calls.map(({ ended }) => ended)).to.deep.equal(['committed', 'committed', 'aborted']);
+  });
+
+  it("rejects the client's put and delete with the reason if it aborts", async () => {
+    const { stage, client } = await opened();
+    const errors = Promise.all([client.put('a', '1'), client.delete('b')].map((call) => rejectionOf(call)));
+    await submitted(stage);
+    await stage.sendOutcomes(7, [1, 'aborted', 'timeout'], [2, 'aborted', 'vote']);
+    const [put, deletion] = await errors;
+    expect(put).to.include({ code: 'SYNOD_ABORTED', reason: 'timeout' });
+    expect(deletion).to.include({ code: 'SYNOD_ABORTED', reason: 'vote' });
   });
 });

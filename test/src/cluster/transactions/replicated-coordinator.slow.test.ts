@@ -48,7 +48,7 @@ describe('a cluster with a replicated coordinator', () => {
       outcomes.push(...(await world.runWhile(Promise.all(puts), 20_000)));
       await world.runWhile(cluster.restart(leader!), 1000);
     }
-    expect(new Set(outcomes)).to.have.all.keys('committed', 'aborted');
+    expect(new Set(outcomes)).to.have.all.keys('committed', 'SYNOD_ABORTED');
   });
 
   it('settles even when no majority is up', async () => {

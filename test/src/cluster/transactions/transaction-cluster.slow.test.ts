@@ -122,7 +122,7 @@ describe('TransactionCluster with real threads and disks', () => {
     expect(await codeOf(cluster.restart(1))).to.equal('SYNOD_CORRUPT_JOURNAL');
     const client = await cluster.client();
     expect(await client.get('key-1')).to.equal('a value that is 1');
-    expect(await client.put('key-1', 'new')).to.equal('aborted');
+    expect(await codeOf(client.put('key-1', 'new'))).to.equal('SYNOD_ABORTED');
   });
 
   it('rejects a folder created with another protocol or number of nodes', async () => {
@@ -154,7 +154,9 @@ describe('TransactionCluster with real threads and disks', () => {
       expect(stores[2]).to.have.length(200 + committed);
       expect(stores[2]).to.deep.equal(stores[0]).and.to.deep.equal(stores[1]);
       await cluster.crash(3);
-      expect(await client.put('a', '1'), 'the vote of the new follower is required').to.equal('aborted');
+      expect(await codeOf(client.put('a', '1')), 'the vote of the new follower is required').to.equal(
+        'SYNOD_ABORTED',
+      );
     }
     await using cluster = await createCluster({ ...options, dataDir: folder });
     expect(cluster.nodes).to.deep.equal([0, 1, 2, 3]);
@@ -205,7 +207,7 @@ describe('a simulated TransactionCluster', () => {
     await world.runWhile(cluster.start(), 1000);
     const client = await cluster.client();
     await world.runWhile(cluster.voteNo(1), 1000);
-    expect(await world.runWhile(client.put('a', '1'), 1000)).to.equal('aborted');
+    expect(await codeOf(world.runWhile(client.put('a', '1'), 1000))).to.equal('SYNOD_ABORTED');
     await world.runWhile(cluster.delayVote(2, 100), 1000);
     const startMs = world.clock.now();
     expect(await world.runWhile(client.put('a', '1'), 1000)).to.equal('committed');

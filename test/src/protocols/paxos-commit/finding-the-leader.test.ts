@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import type { PaxosCommitSettings } from '../../../../machines/paxos-commit/settings.ts';
 import { createSimulatedCluster } from '../../../../src/simulation.ts';
+import { codeOf, orAborted } from '../../../errors.ts';
 
 const LIMIT_MS = 60_000;
 const MOVE_MS_MAX = 5000;
@@ -19,7 +20,7 @@ async function startPaxosCommit(nodes: number, settings: Partial<PaxosCommitSett
   const client = await run(cluster.client());
   expect(await run(client.put('key', 'first'))).to.equal('committed');
   /** Repeats a transaction until it commits, which must happen soon. */
-  async function expectCommit(attempt = () => client.put('key', 'last')): Promise<void> {
+  async function expectCommit(attempt = () => orAborted(client.put('key', 'last'))): Promise<void> {
     const untilMs = world.clock.now() + MOVE_MS_MAX;
     while ((await run(attempt())) !== 'committed') expect(world.clock.now()).to.be.below(untilMs);
   }
@@ -60,7 +61,7 @@ describe('a Paxos Commit cluster whose leader is cut off', () => {
     await using system = await startPaxosCommit(3, IMPATIENT);
     const { cluster, world, client, run } = system;
     await run(cluster.crash(2));
-    expect(await run(client.put('key', 'second'))).to.equal('aborted');
+    expect(await codeOf(run(client.put('key', 'second')))).to.equal('SYNOD_ABORTED');
     for (const node of ['1', '2']) await world.link('0', node, false);
     await run(cluster.restart(2));
     await system.expectCommit();
@@ -91,7 +92,7 @@ describe('a Paxos Commit cluster whose leader is cut off', () => {
         await world.changeLink('0', node, { delayMs: 20 });
       }
       await run(cluster.delayVote(1, 1500));
-      const late = system.client.put('late', 'vote');
+      const late = orAborted(system.client.put('late', 'vote'));
       await world.run(cutAtMs);
       for (const node of ['1', '2']) world.linkOneWay(node, '0', false);
       await system.expectCommit();
@@ -110,7 +111,7 @@ describe('a Paxos Commit cluster whose leader is cut off', () => {
     const { world, client, run } = system;
     for (const node of ['1', '2']) await world.link('0', node, false);
     await world.run(2 * MOVE_MS_MAX);
-    await run(client.put('key', 'second'));
+    await run(orAborted(client.put('key', 'second')));
     expect(await run(client.put('key', 'third'))).to.equal('committed');
   });
 });

@@ -2,13 +2,14 @@ import { expect } from 'chai';
 import { stageWithFollowers, stageWithLeader } from 'synod/mocha';
 import { transactionsOf } from '../../../../src/tools/mocha/doubles/scripted-follower.ts';
 import type { FollowerStage } from '../../../../src/tools/mocha/doubles/stage.ts';
+import { orAborted } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
 
 const WRITE_A = { writes: [['a', '1']] } as const;
 
 /** Runs a put on the stage and returns its outcome. */
 const put = (stage: FollowerStage, key: string, value: string) =>
-  stage.run(stage.cluster.client().then((client) => client.put(key, value)));
+  stage.run(stage.cluster.client().then((client) => orAborted(client.put(key, value))));
 
 it('a test double lists the messages that it received when an expected message times out', async () => {
   await using stage = await stageWithLeader({ followers: 1, seed: 1 });
@@ -119,7 +120,7 @@ for (const [where, seed] of [
     it('receives COMMIT after voting yes, and again until it acknowledges', async () => {
       await using stage = await stageWithFollowers({ followers: 2, ...world });
       const { followers, cluster } = stage;
-      const outcome = stage.cluster.client().then((client) => client.put('a', '1'));
+      const outcome = stage.cluster.client().then((client) => orAborted(client.put('a', '1')));
       for (const follower of followers) {
         const request = await follower.hears('VOTE-REQ');
         expect(transactionsOf(request)).to.deep.equal([{ reads: [], conditions: [], writes: [['a', '1']] }]);
@@ -136,7 +137,7 @@ for (const [where, seed] of [
     itSimulated('aborts the transaction by voting no', async () => {
       await using stage = await stageWithFollowers({ followers: 2, ...world });
       const [first, second] = stage.followers;
-      const outcome = stage.cluster.client().then((client) => client.put('a', '1'));
+      const outcome = stage.cluster.client().then((client) => orAborted(client.put('a', '1')));
       await first!.voteYes(await first!.hears('VOTE-REQ'));
       await second!.voteNo(await second!.hears('VOTE-REQ'));
       expect(await stage.run(outcome)).to.equal('aborted');
@@ -154,7 +155,7 @@ for (const [where, seed] of [
     itSimulated('lets the transaction commit with a yes vote that is delayed by 100 ms', async () => {
       await using stage = await stageWithFollowers({ followers: 1, ...world });
       const [follower] = stage.followers;
-      const outcome = stage.cluster.client().then((client) => client.put('a', '1'));
+      const outcome = stage.cluster.client().then((client) => orAborted(client.put('a', '1')));
       const request = await follower!.hears('VOTE-REQ');
       await stage.pause(100);
       await follower!.voteYes(request);
@@ -179,7 +180,7 @@ for (const [where, seed] of [
       await using stage = await stageWithFollowers({ followers: 2, played: [2], ...world });
       const [follower] = stage.followers;
       const { cluster } = stage;
-      const outcome = cluster.client().then((client) => client.put('a', '1'));
+      const outcome = cluster.client().then((client) => orAborted(client.put('a', '1')));
       await follower!.hears('VOTE-REQ');
       await stage.run(cluster.crash(0));
       await stage.run(outcome.catch(() => undefined));
@@ -194,7 +195,7 @@ for (const [where, seed] of [
     itSimulated('can ask the leader and other followers for the decision', async () => {
       await using stage = await stageWithFollowers({ followers: 2, played: [2], ...world });
       const [follower] = stage.followers;
-      const outcome = stage.cluster.client().then((client) => client.put('a', '1'));
+      const outcome = stage.cluster.client().then((client) => orAborted(client.put('a', '1')));
       const { group } = await follower!.hears('VOTE-REQ');
       await follower!.askDecision(group);
       await follower!.hears('UNCERTAIN', 0);
