@@ -19,13 +19,6 @@ export class BadScenarioError extends SynodError {
   }
 }
 
-/** A warning about a comment that looks like a directive but has no effect. The script still runs. */
-export class DoubtfulHeadingError extends SynodError {
-  constructor(file: string, doubt: Mistake) {
-    super('SYNOD_DOUBTFUL_HEADING', describe(file, doubt));
-  }
-}
-
 /** A warning about a script without commands, which may not have been saved. */
 export class EmptyScriptError extends SynodError {
   constructor(file: string) {

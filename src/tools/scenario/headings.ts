@@ -38,11 +38,11 @@ export function readHeadings(
     isTop &&= /^\s*(?:#|$)/.test(source);
     const comment = parseComment(source, choices);
     if (comment === undefined) continue;
-    const warn = (why: string) => doubts.push({ line, what: `"${excerpt(source.trim())}" ${why}` });
+    const doubt = (why: string) => doubts.push({ line, what: `"${excerpt(source.trim())}" ${why}` });
     if (comment.kind === 'typo') {
       const { key, names } = comment;
-      warn(
-        `is treated as a comment. For a directive, write "# ${key}: NAME" with one of ${names.join(', ')}`,
+      doubt(
+        `resembles a directive. Write "# ${key}: NAME" with one of ${names.join(', ')}, or reword the comment`,
       );
       continue;
     }
@@ -50,7 +50,9 @@ export function readHeadings(
     const before = named.get(key);
     if (isTop && before === undefined) named.set(key, { name, line });
     else if (before?.name !== name && isValid)
-      warn(`is ignored: ${isTop ? `line ${before?.line} already sets it` : 'it follows the first command'}`);
+      doubt(
+        `would be ignored: ${isTop ? `line ${before?.line} already sets it` : 'it follows the first command'}`,
+      );
   }
   return { named, doubts };
 }

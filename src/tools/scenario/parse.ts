@@ -41,7 +41,7 @@ export function commandLines(content: string): CommandLine[] {
 
 /**
  * Parses and validates a whole script.
- * @param doubts The ignored directives, which may be why correct commands are invalid.
+ * @param doubts The comments that look like directives but have no effect.
  * @throws BadScenarioError listing those, and every invalid line.
  */
 export function parseScript<Scope, Run extends ScenarioRun>(
@@ -72,7 +72,7 @@ export function bindLines<Run>(
   read: (source: string) => Bound<Run>,
   doubts: readonly Mistake[] = [],
 ): BoundLine<Run>[] {
-  const mistakes: Mistake[] = [];
+  const mistakes = [...doubts];
   const bound: BoundLine<Run>[] = [];
   for (const { line, source } of commandLines(content)) {
     try {
@@ -82,7 +82,7 @@ export function bindLines<Run>(
       mistakes.push({ line, what: error.message });
     }
   }
-  if (mistakes.length > 0) throw new BadScenarioError(file, [...doubts, ...mistakes]);
+  if (mistakes.length > 0) throw new BadScenarioError(file, mistakes);
   return bound;
 }
 

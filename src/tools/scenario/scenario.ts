@@ -14,7 +14,7 @@ import { CLUSTER_PROTOCOL_NAMES, type ClusterProtocolName, nameOfChoice } from '
 import type { ProtocolKind } from './actions.ts';
 import { openChatCluster } from './chat/chat-cluster.ts';
 import { chatGrammar } from './chat/chat-grammar.ts';
-import { BadScenarioError, DoubtfulHeadingError, EmptyScriptError, type Mistake } from './errors.ts';
+import { BadScenarioError, EmptyScriptError, type Mistake } from './errors.ts';
 import { EVENTUAL_COMMANDS, eventualGrammar } from './eventual/eventual-grammar.ts';
 import { openStore } from './eventual/eventual-run.ts';
 import type { AnyGrammar } from './grammar.ts';
@@ -35,7 +35,7 @@ export interface Scenario {
   readonly script: Script;
   /** Set by the directive `# simulator: seed N`. The script then always runs in the simulator. */
   readonly seed: number | undefined;
-  /** Warnings about lines that look like mistakes. `run` passes them to `warn`. */
+  /** Warnings about the script. `run` passes them to `warn`. */
   readonly warnings: readonly SynodError[];
   /**
    * Runs the script on its own cluster, which is closed before the promise settles. @throws
@@ -84,10 +84,7 @@ export function parseScenario(file: string, content: string, protocol?: string):
   const { protocol: chosen, grammar, doubts } = dialectOf(file, content, protocol);
   const script = parseScript(grammar, file, content, doubts);
   const seed = seedOf(file, content);
-  const warnings = [
-    ...doubts.map((doubt) => new DoubtfulHeadingError(file, doubt)),
-    ...(commandLines(content).length === 0 ? [new EmptyScriptError(file)] : []),
-  ];
+  const warnings = commandLines(content).length === 0 ? [new EmptyScriptError(file)] : [];
   return {
     file,
     protocol: chosen,

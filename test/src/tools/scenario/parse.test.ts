@@ -141,28 +141,29 @@ describe('protocol selection', () => {
     });
   }
 
-  const doubtful: readonly (readonly [script: string, warning: RegExp])[] = [
+  const doubtful: readonly (readonly [script: string, problem: RegExp])[] = [
+    ['# protocl: raft', /^f:1: "# protocl: raft" resembles a directive\. Write "# protocol: NAME"/],
+    ['# protocol rafft', /"# protocol rafft" resembles a directive/],
+    ['# protocol: raft, as in the paper', /resembles a directive/],
+    ['\n# co-ordinator: replicated', /^f:2: .*Write "# coordinator: NAME" with one of single, replicated/],
     [
-      '# protocl: raft',
-      /^f:1: "# protocl: raft" is treated as a comment\. For a directive, write "# protocol: NAME"/,
+      '# protocol: paxos\n# protocol: raft',
+      /^f:2: "# protocol: raft" would be ignored: line 1 already sets it/,
     ],
-    ['# protocol rafft', /"# protocol rafft" is treated as a comment/],
-    ['# protocol: raft, as in the paper', /is treated as a comment/],
-    ['\n# co-ordinator: replicated', /^f:2: .*write "# coordinator: NAME" with one of single, replicated/],
-    ['# protocol: paxos\n# protocol: raft', /^f:2: "# protocol: raft" is ignored: line 1 already sets it/],
-    ['start 3 1\n# protocol: raft', /^f:2: "# protocol: raft" is ignored: it follows the first command/],
+    [
+      'start 3 1\n# protocol: raft',
+      /^f:2: "# protocol: raft" would be ignored: it follows the first command/,
+    ],
     ['# coordinator: replicated', /^f:1: the coordinator directive applies only to 2pc, not to paxos/],
   ];
-  for (const [heading, warning] of doubtful) {
-    it(`warns about the ineffective directive ${JSON.stringify(heading)}`, () => {
+  for (const [heading, problem] of doubtful) {
+    it(`rejects the ineffective directive ${JSON.stringify(heading)}`, () => {
       const script = heading.startsWith('start') ? heading : `${heading}\nstart 3 1`;
-      expect(parseScenario('f', script).protocol).to.equal('paxos');
-      expect(warnings(script)).to.have.length(1);
-      expect(warnings(script)[0]).to.match(warning);
+      expect(() => parseScenario('f', script)).to.throw(BadScenarioError, problem);
     });
   }
 
-  it('does not warn about ordinary comments', () => {
+  it('accepts ordinary comments', () => {
     for (const comment of ['protocol messages count', 'a raft', 'protocol', 'note: raft', 'see the protocol'])
       expect(warnings(`# ${comment}\nstart 3 1`)).to.deep.equal([]);
   });
