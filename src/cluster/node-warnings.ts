@@ -22,12 +22,7 @@ const QUIET: ReadonlySet<string> = new Set([
 ]);
 
 /** The warnings about a deploy, which each shard reports with the same message. */
-const REPEATED: ReadonlySet<string> = new Set([
-  'SYNOD_BAD_MIGRATION',
-  'SYNOD_BAD_QUEUES',
-  'SYNOD_BAD_SCHEMAS',
-  'SYNOD_STEPS_CHANGED',
-]);
+const REPEATED: ReadonlySet<string> = new Set(['SYNOD_BAD_QUEUES', 'SYNOD_STEPS_CHANGED']);
 
 /** The warnings that any number of actors or schedules can cause. */
 const PER_ACTOR: ReadonlySet<string> = new Set([

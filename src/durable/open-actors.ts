@@ -13,7 +13,6 @@ import { CLIENT } from '../client/client-options.ts';
 import { connectActors } from './backends/replicated/connect-actors.ts';
 import type { StartOptions, WaitOptions } from './client/types.ts';
 import type { AttributeValues } from './executor/module/attributes.ts';
-import { schemasOf } from './executor/module/schemas.ts';
 import type { DeadLetterReason } from './messages/dead-letters.ts';
 import type { ActorFilter, ActorOperations, AttributeFilter } from './operating/types.ts';
 import type { MachineApplication } from './programs/from-machine.ts';
@@ -81,7 +80,7 @@ export function openActors<Machine extends AnyStateMachine, Values = AttributeVa
     machines: { [name]: machine },
     clientId: randomUUID(),
     codecs: code.codecs,
-    schemas: schemasOf(code),
+    schemas: code.schemas,
     settings: application,
     onActorFailed: onActorFailed && (({ id }, error, restarts) => onActorFailed(id, error, restarts)),
     onDeadLetter: onDeadLetter && (({ id }, event, reason) => onDeadLetter(id, event, reason)),

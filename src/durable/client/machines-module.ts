@@ -9,7 +9,7 @@ import { BadOptionError } from '../../errors.ts';
 import type { Codecs } from '../data/codec/data-codec.ts';
 import { attributesSignatureOf } from '../executor/module/attributes.ts';
 import { machinesOf, userCodeOf } from '../executor/module/machines-module.ts';
-import { type SchemaTable, schemasOf } from '../executor/module/schemas.ts';
+import type { SchemaTable } from '../executor/module/schemas.ts';
 import type { AnyProvide } from '../logic/provide.ts';
 import type { QueueList } from '../messages/queues.ts';
 
@@ -47,7 +47,7 @@ export async function loadMachines(module: URL | string): Promise<MachinesModule
     url,
     machines: Object.fromEntries(machines),
     codecs,
-    schemas: schemasOf(code),
+    schemas: code.schemas,
     provide,
     attributes,
     queues: code.queues.list,

@@ -20,7 +20,7 @@ import type { AttributesOf, AttributeValues } from '../executor/module/attribute
 import { packConfig } from '../executor/module/config.ts';
 import { DeclaredQueues, type Queues } from '../executor/module/declared-queues.ts';
 import type { Migrate, UserCode } from '../executor/module/machines-module.ts';
-import { SCHEMAS_RULE, type SchemasOf } from '../executor/module/schemas.ts';
+import { SCHEMAS_RULE, type SchemasOf, schemasOf } from '../executor/module/schemas.ts';
 import type { AnyProvide, ProvideOne } from '../logic/provide.ts';
 import { QUEUE_LIMITS } from '../logic/retry/limits.ts';
 import {
@@ -151,7 +151,7 @@ export function fromMachine<
     codecs,
     strictDeploys: options.strictDeploys,
     attributes: attributes && { [name]: attributes },
-    schemas: options.schemas && { [name]: options.schemas },
+    schemas: schemasOf(options.schemas ? { [name]: options.schemas } : {}, [name]),
     queues,
     provide: provideByName,
     exported: { [name]: machine },

@@ -3,7 +3,7 @@ import type { Codec } from '../data/codec/data-codec.ts';
 import { packConfig, unpackConfig } from '../executor/module/config.ts';
 import { type UserCode, userCodeOf } from '../executor/module/machines-module.ts';
 import { type ProvidedCode, provideCode } from '../executor/module/provide-code.ts';
-import { type MachineSchemas, schemasOf } from '../executor/module/schemas.ts';
+import type { MachineSchemas } from '../executor/module/schemas.ts';
 import type { TestCode } from './types.ts';
 
 /** One version of the user's code. */
@@ -50,7 +50,7 @@ export class Deployment {
     this.codecs.clear();
     for (const [name, codec] of Object.entries(codecs)) this.codecs.set(name, codec);
     this.schemas.clear();
-    for (const [name, schemas] of schemasOf(version.code)) this.schemas.set(name, schemas);
+    for (const [name, schemas] of version.code.schemas) this.schemas.set(name, schemas);
   }
 
   /** Returns private copies of the machines for one executor, with all implementations applied. */

@@ -1,34 +1,31 @@
-import { SynodError } from '../../../../actors/support/errors.ts';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { describeType } from './config.ts';
-import type { UserCode } from './machines-module.ts';
 
-/** Warns of a migration that can never run. */
-class BadMigrationError extends SynodError {
-  constructor(problem: string) {
-    super('SYNOD_BAD_MIGRATION', `${problem} (docs/actors/versioning.md)`);
-  }
+/**
+ * Checks the `migrations` export. Without its migration, an actor would be saved unconverted under the new version.
+ * @throws BadOptionError for a migration that could never run.
+ */
+export function checkMigrations(migrations: unknown, machines: readonly string[]): void {
+  const problem = problemOf(migrations ?? {}, machines);
+  if (problem !== undefined)
+    throw new BadOptionError(
+      'migrations',
+      undefined,
+      '',
+      `${problem} (docs/actors/versioning.md#migrations)`,
+    );
 }
 
-/** Returns a warning for each mistake in `migrations`. They are not errors, so that a deployed module with such a mistake still starts. */
-export function checkMigrations({ machines, migrations, exported }: UserCode): BadMigrationError[] {
-  const all = exported.migrations ?? {};
-  if (migrations.size === 0 && !isMachine(all) && !isObjectLiteral(all))
-    return [
-      new BadMigrationError(
-        `migrations is ${describeType(all)} without any migration, so it is ignored. Export a plain object with a function for each machine name`,
-      ),
-    ];
-  const names = [...machines.keys()].join("', '");
-  return [...migrations].flatMap(([name, migrate]) => {
-    if (!machines.has(name))
-      return new BadMigrationError(
-        `migrations.${name} never runs, because the module exports no machine '${name}'. Export the machine, or use one of '${names}'`,
-      );
-    if (typeof migrate === 'function') return [];
-    return new BadMigrationError(
-      `migrations.${name} is ${describeType(migrate)}, so it cannot run. Use a function that returns the converted snapshot`,
-    );
-  });
+function problemOf(migrations: object, machines: readonly string[]): string | undefined {
+  const entries = Object.entries(migrations);
+  if (entries.length === 0 && !isObjectLiteral(migrations))
+    return `migrations is ${describeType(migrations)} without any migration. Export a plain object with a function for each machine name, or rename the export`;
+  for (const [name, migrate] of entries) {
+    if (!machines.includes(name))
+      return `migrations.${name} would never run, because the module exports no machine '${name}'. Use one of '${machines.join("', '")}', or remove the entry`;
+    if (typeof migrate !== 'function')
+      return `migrations.${name} is ${describeType(migrate)}. Use a function that returns the converted snapshot`;
+  }
+  return undefined;
 }

@@ -8,8 +8,10 @@ import type { AnyProvide } from '../../logic/provide.ts';
 import { scheduleMachine } from '../../logic/schedules/schedule-machine.ts';
 import type { ServiceUse } from '../../logic/steps/work/service-use.ts';
 import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
+import { checkMigrations } from './check-migrations.ts';
 import { describeType } from './config.ts';
 import { DeclaredQueues } from './declared-queues.ts';
+import { type SchemaTable, schemasOf } from './schemas.ts';
 
 /**
  * Converts a stored snapshot for the current version of a machine. Export migrations by machine name as
@@ -42,8 +44,7 @@ export interface UserCode {
   readonly strictDeploys?: boolean | undefined;
   /** The export of this name, which may be unrelated. See `AttributeFunctions`. */
   readonly attributes?: unknown;
-  /** The export of this name, which may be unrelated. See `schemasOf`. */
-  readonly schemas?: unknown;
+  readonly schemas: SchemaTable;
   readonly queues: DeclaredQueues;
   /** Supplies implementations for the machines. `provideCode` applies it. */
   readonly provide?: AnyProvide | undefined;
@@ -57,12 +58,13 @@ export interface UserCode {
 
 /**
  * Extracts the machines, migrations, codecs, attributes, schemas, queues and `provide` function from the exports of a module.
- * @throws BadOptionError if the codecs, `provide` or `strictDeploys` are invalid.
+ * @throws BadOptionError if the migrations, codecs, schemas, `provide` or `strictDeploys` are invalid.
  */
 export function userCodeOf(exported: ModuleExports): UserCode {
   // A module may also export a machine under one of these names.
-  const [migrations, codecs, provide, strictDeploys] = [
+  const [migrations, schemas, codecs, provide, strictDeploys] = [
     'migrations',
+    'schemas',
     'codecs',
     'provide',
     'strictDeploys',
@@ -73,13 +75,16 @@ export function userCodeOf(exported: ModuleExports): UserCode {
     const message = `provide: expected a function that returns implementations by machine name; received ${describeType(provide)}`;
     throw new BadOptionError('provide', undefined, '', message);
   }
+  const machines = machinesOf(exported);
+  const names = Object.keys(machines);
+  checkMigrations(migrations, names);
   return {
-    machines: new Map(Object.entries(machinesOf(exported))),
+    machines: new Map(Object.entries(machines)),
     migrations: new Map(Object.entries(migrations ?? {})),
     codecs: codecs as Codecs | undefined,
     strictDeploys: strictDeploys === true,
     attributes: exported.attributes,
-    schemas: exported.schemas,
+    schemas: schemasOf(schemas ?? {}, names),
     queues: new DeclaredQueues(exported.queues),
     provide: provide as AnyProvide | undefined,
     exported,

@@ -1,8 +1,7 @@
 import { types } from 'node:util';
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom } from 'xstate';
-import { SynodError } from '../../../../actors/support/errors.ts';
+import { BadOptionError, SynodError } from '../../../../actors/support/errors.ts';
 import type { Rule } from '../../../../actors/support/options.ts';
-import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { isPlainObject } from './config.ts';
 
 /** The part of version 1 of https://standardschema.dev that Synod uses. */
@@ -58,13 +57,7 @@ export type Schemas<Machines extends Readonly<Record<string, AnyStateMachine>>> 
 /** The schemas in effect, by machine name. */
 export type SchemaTable = ReadonlyMap<string, MachineSchemas>;
 
-/** The parts of a machines module that concern schemas. */
-interface SchemaCode {
-  readonly machines: ReadonlyMap<string, unknown>;
-  readonly schemas?: unknown;
-}
-
-/** A schema cannot be used, or the `schemas` export is ignored. */
+/** A schema is asynchronous, throws, or does not return a plain object for an event. */
 export class BadSchemasError extends SynodError {
   constructor(problem: string, options?: ErrorOptions) {
     super('SYNOD_BAD_SCHEMAS', `${problem} (docs/actors/calls.md#validation)`, options);
@@ -96,39 +89,17 @@ function faultsOf(entry: unknown): string[] {
   });
 }
 
-/** Accepts a listed type of event whose schema has the wrong form, so that a mistake does not block the type. */
-const UNCHECKED: StandardSchema = { '~standard': { validate: (value) => ({ value }) } };
-
-/** Returns the valid parts of an entry. A faulty entry without any valid schema may be unrelated, and has none. */
-function validPartsOf(entry: unknown): MachineSchemas | undefined {
-  if (faultsOf(entry).length === 0) return entry as MachineSchemas;
-  const { input, events } = isTable(entry) ? entry : ({} as Record<string, unknown>);
-  const listed = isTable(events) ? Object.entries(events) : undefined;
-  if (!isSchema(input) && !listed?.some(([, schema]) => isSchema(schema))) return undefined;
-  const schemas = listed?.map(([type, schema]) => [type, isSchema(schema) ? schema : UNCHECKED]);
-  return { ...(isSchema(input) && { input }), ...(schemas && { events: Object.fromEntries(schemas) }) };
-}
-
-/** Returns the valid parts of the entries of the `schemas` export that name a machine. */
-export function schemasOf({ machines, schemas }: SchemaCode): SchemaTable {
-  const table = new Map<string, MachineSchemas>();
-  for (const [name, entry] of Object.entries(isTable(schemas) ? schemas : {})) {
-    const parts = machines.has(name) && validPartsOf(entry);
-    if (parts) table.set(name, parts);
-  }
-  return table;
-}
-
-/** Returns a warning if a part of the `schemas` export is ignored. It is no error, because the export may be unrelated. */
-export function checkSchemas({ machines, schemas }: SchemaCode): BadSchemasError[] {
-  if (schemas === undefined || isMachine(schemas)) return [];
-  const ignored = isTable(schemas)
-    ? Object.entries(schemas).flatMap(([name, entry]) =>
-        (machines.has(name) ? faultsOf(entry) : ['']).map((path) => `schemas.${name}${path}`),
-      )
-    : ['schemas'];
-  if (ignored.length === 0) return [];
-  const problem = `Synod ignores the export ${ignored[0]}${ignored.length > 1 ? ` and ${ignored.length - 1} more` : ''}`;
-  const remedy = `To validate calls, export ${SCHEMAS_RULE.expected}, under the name of a machine (${[...machines.keys()].join(', ')})`;
-  return [new BadSchemasError(`${problem}. ${remedy}. If the export has another purpose, rename it`)];
+/**
+ * Returns the entries of the `schemas` export.
+ * @throws BadOptionError if a part has the wrong form or names no machine, because calls would then pass unchecked.
+ */
+export function schemasOf(schemas: unknown, machines: readonly string[]): SchemaTable {
+  const entries = isTable(schemas) ? Object.entries(schemas) : undefined;
+  const [fault] = entries?.flatMap(([name, entry]) =>
+    (machines.includes(name) ? faultsOf(entry) : ['']).map((path) => `schemas.${name}${path}`),
+  ) ?? ['schemas'];
+  if (fault === undefined) return new Map(entries as [string, MachineSchemas][]);
+  const remedy = `Export ${SCHEMAS_RULE.expected}, under the name of a machine (${machines.join(', ')})`;
+  const message = `${fault} cannot validate calls. ${remedy}. If the export has another purpose, rename it (docs/actors/calls.md#validation)`;
+  throw new BadOptionError('schemas', undefined, '', message);
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -44,15 +44,13 @@ describe('synod actors check', () => {
     expect([status, stderr.includes('would round the integer')]).to.deep.equal([2, true]);
   });
 
-  it('warns about the same exports as a running system', async () => {
+  it('warns about the same exports as a running system, and fails for a mistyped migration', async () => {
     using workplace = new Workplace();
     const [machines, dataDir] = [join(workplace.path, 'machines.mjs'), join(workplace.path, 'data')];
     writeFileSync(
       machines,
       `import { createMachine } from '${import.meta.resolve('xstate')}';
       export const door = createMachine({});
-      export const migrations = { dor: (snapshot) => snapshot };
-      export const schemas = { dor: {} };
       export const queues = { mail: { concurrency: 1 } };`,
     );
     const codes: string[] = [];
@@ -65,7 +63,7 @@ describe('synod actors check', () => {
       });
       await (await system.start('door', { id: 'a', ...PATIENT })).getSnapshot(PATIENT);
     }
-    expect(codes).to.deep.equal(['SYNOD_BAD_MIGRATION', 'SYNOD_BAD_SCHEMAS', 'SYNOD_BAD_QUEUES']);
+    expect(codes).to.deep.equal(['SYNOD_BAD_QUEUES']);
     const { status, stderr } = await workplace.run([
       'actors',
       'check',
@@ -75,6 +73,9 @@ describe('synod actors check', () => {
       dataDir,
     ]);
     expect([status, stderr.match(/SYNOD_\w+/g)]).to.deep.equal([0, codes]);
+    appendFileSync(machines, 'export const migrations = { dor: (snapshot) => snapshot };');
+    const mistyped = await workplace.run(['actors', 'check', '--machines', machines, '--data', dataDir]);
+    expect([mistyped.status, mistyped.stderr.includes("no machine 'dor'")]).to.deep.equal([2, true]);
   });
 
   it('fails for the jobs whose code names an invalid queue, but not for a renamed one', async () => {

@@ -172,32 +172,22 @@ describe('schemas', () => {
   });
 
   const pay = z.object({ card });
-  for (const [fault, entry] of [
-    ['events.cancel', { events: { pay, cancel: undefined } }],
-    ['events.cancel', { events: { pay, cancel: true } }],
-    ['inputs', { inputs: pay, events: { pay, cancel: z.object({}) } }],
-    ['input', { input: {}, events: { pay, cancel: z.object({}) } }],
+  for (const [fault, schemas] of [
+    ['schemas.order.events.cancel', { order: { events: { pay, cancel: undefined } } }],
+    ['schemas.order.events.pay', { order: { events: { pay: { card } } } }],
+    ['schemas.order.inputs', { order: { inputs: pay } }],
+    ['schemas.order.input', { order: { input: {}, events: { pay } } }],
+    ['schemas.order', { order: v.object({}) }],
+    ['schemas.refund', { refund: { input: pay } }],
+    ['schemas', ['public']],
   ] as const)
-    it(`stay in force beside a mistake in \`${fault}\`, which the warning names`, async () => {
-      const warnings: string[] = [];
-      await using system = await createTestSystem({
-        machines: { order, schemas: { order: entry } },
-        onWarning: ({ message }) => warnings.push(message),
-      });
-      const actor = await system.start('order', START);
-      expect(await pathsOf(actor.send(BAD))).to.deep.equal([['card']]);
-      await actor.send({ type: 'cancel' });
-      expect(warnings.join()).to.include(`ignores the export schemas.order.${fault}. `);
+    it(`stop the start if \`${fault}\` is a mistake`, async () => {
+      const { code, message } = await rejectionOf(createTestSystem({ machines: { order, schemas } }));
+      expect(code).to.equal('SYNOD_BAD_OPTION');
+      expect(message)
+        .to.include(`${fault} cannot validate calls`)
+        .and.include('the name of a machine (order)');
     });
-
-  it('name the machines in the warning about an entry for a missing one', async () => {
-    const warnings: string[] = [];
-    await using _ = await createTestSystem({
-      machines: { order, schemas: { refund: { input: pay } } },
-      onWarning: ({ message }) => warnings.push(message),
-    });
-    expect(warnings.join()).to.match(/schemas\.refund\. .* under the name of a machine \(order\)/);
-  });
 
   it('count in the id of a PostgreSQL release by their presence', () => {
     const idOf = (entry?: object) =>
@@ -213,23 +203,6 @@ describe('schemas', () => {
     expect(new Set(entries.map(idOf)).size).to.equal(entries.length);
     expect(idOf({ events: { a: pay, b: pay } })).to.equal(idOf({ events: { b: pay, a: pay } }));
     expect(idOf({})).to.equal(idOf());
-  });
-
-  it('only warn of an unrelated export', async () => {
-    for (const schemas of [
-      ['public'],
-      { user: card },
-      { order: v.object({}) },
-      { order: { events: { pay: 1 } } },
-    ]) {
-      const warnings: unknown[] = [];
-      await using system = await createTestSystem({
-        machines: { order, schemas },
-        onWarning: (warning) => warnings.push(Object(warning).code),
-      });
-      await (await system.start('order', START)).send(BAD);
-      expect(warnings).to.deep.equal(['SYNOD_BAD_SCHEMAS']);
-    }
   });
 
   it('give a browser the status 422 and the paths after one attempt, and check the event from `allow`', async () => {

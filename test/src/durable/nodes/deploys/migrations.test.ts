@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, sendTo, setup } from 'xstate';
-import { checkMigrations } from '../../../../../src/durable/executor/module/check-migrations.ts';
 import { userCodeOf } from '../../../../../src/durable/executor/module/machines-module.ts';
 import { rejectionOf } from '../../../../errors.ts';
 
@@ -62,22 +61,22 @@ describe('a child whose machine only the newer code exports', () => {
 });
 
 describe('a migration that cannot run', () => {
-  it('causes a warning, and the system opens', async () => {
-    const warnings: string[] = [];
-    await using system = await createTestSystem({
-      machines: { ...machinesOf('1'), migrations: { chlid: toCents, parent: 1, child: toCents } },
-      onWarning: ({ message }) => void warnings.push(message),
+  for (const [migrations, problem] of [
+    [{ chlid: toCents }, "exports no machine 'chlid'"],
+    [{ child: toCents, parent: 1 }, 'migrations.parent is a number'],
+    [toCents, 'migrations is a function'],
+    [new Map([['child', toCents]]), 'without any migration'],
+  ] as const)
+    it(`stops the start with "${problem}"`, async () => {
+      const error = await rejectionOf(createTestSystem({ machines: { ...machinesOf('1'), migrations } }));
+      expect(error)
+        .to.include({ code: 'SYNOD_BAD_OPTION' })
+        .and.have.property('message')
+        .that.includes(problem);
     });
-    await (await system.start('parent', { id: 'a' })).getSnapshot();
-    expect(warnings).to.have.length(2);
-    expect(warnings[0]).to.include("exports no machine 'chlid'");
-    expect(warnings[1]).to.include('migrations.parent is a number');
-  });
 
-  it('is reported if `migrations` is a function or a map', () => {
-    const counts = [toCents, new Map([['child', toCents]]), {}, undefined, createMachine({})].map(
-      (migrations) => checkMigrations(userCodeOf({ ...machinesOf('1'), migrations })).length,
-    );
-    expect(counts).to.deep.equal([1, 1, 0, 0, 0]);
+  it('is not confused with an empty table, or with a machine named migrations', () => {
+    for (const migrations of [{}, undefined, createMachine({})])
+      expect(userCodeOf({ ...machinesOf('1'), migrations }).migrations.size).to.equal(0);
   });
 });
