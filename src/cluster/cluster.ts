@@ -300,9 +300,9 @@ export class Cluster extends NodeGroup {
 
   /**
    * Writes a backup of all data to a file while the cluster keeps running. The backup reflects a single log
-   * position, and includes every operation that was acknowledged before this call. An existing file is
-   * replaced only when the backup is complete. Use `restoreBackup` to create a new cluster from the file.
-   * @throws BadOptionError if `file` is not a usable path, or is among a data folder's own files.
+   * position, and includes every operation that was acknowledged before this call. An earlier backup is
+   * replaced only when the new one is complete. Use `restoreBackup` to create a new cluster from the file.
+   * @throws BadOptionError if `file` is not a usable path, is among a data folder's own files, or is another kind of file.
    * @throws TimeoutError or NoQuorumError if the nodes do not respond, or a disk error if the file cannot be
    * written.
    * @example

@@ -1,10 +1,13 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { BadOptionError } from '../errors.ts';
+import { checkOutput, type OutputKind } from '../support/output-file.ts';
 import { versionOfPackage } from '../support/version.ts';
 import { TraceFailedError } from './errors.ts';
 import { relativeModule } from './relative-module.ts';
 import { type RunOutcome, TRACE_VERSION, type TraceFileRecord, type TraceHeader } from './trace.ts';
 import { TraceLines } from './trace-lines.ts';
+
+export const TRACE_FILE: OutputKind = { name: 'a trace', signature: '{"trace":"synod"' };
 
 /** Lines are buffered until they reach this many characters. */
 const CHARACTERS_MAX = 256 * 1024;
@@ -21,11 +24,12 @@ export class TraceFile implements Disposable {
   #isClosed = false;
 
   /**
-   * Creates or overwrites the file.
-   * @throws BadOptionError if the file cannot be opened for writing.
+   * Creates the file, or replaces an earlier trace.
+   * @throws BadOptionError if the file cannot be opened for writing, or is of another kind.
    */
   constructor(path: string, run: TraceHeader['run']) {
     this.path = path;
+    checkOutput('trace', path, TRACE_FILE);
     try {
       this.#descriptor = openSync(path, 'w');
     } catch (cause) {

@@ -8,6 +8,7 @@ import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { checkOutput } from '../../support/output-file.ts';
 import { BACKLOG_OPERATIONS, benchBacklogs } from '../../tools/bench/actors/backlog.ts';
 import {
   COMPARED_WORKLOADS,
@@ -28,7 +29,7 @@ import { benchSends, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
 import { BENCH_OPERATIONS, BENCH_PEERS, type BenchPeer, bench } from '../../tools/bench/bench.ts';
 import { benchEventual, EVENTUAL_OPERATIONS } from '../../tools/bench/eventual-bench.ts';
 import { hasEtcd } from '../../tools/bench/peers/etcd.ts';
-import { drawPlot } from '../../tools/bench/plot.ts';
+import { drawPlot, PLOT_FILE } from '../../tools/bench/plot.ts';
 import { RATED_OPERATIONS, type RateRow } from '../../tools/bench/rates.ts';
 import { benchSimulation } from '../../tools/bench/simulation-bench.ts';
 import { KEY_COUNT } from '../../tools/bench/workload.ts';
@@ -248,6 +249,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
         typeof protocol === 'string',
       );
       checkPlacement(options);
+      if (options.plot !== undefined) checkOutput('--plot', options.plot, PLOT_FILE);
       const hosts = options.on === undefined ? undefined : testbedIn(options);
       const testbed = hosts && { ...hosts, disk: options.data && resolve(options.data) };
       if (typeof protocol === 'string')

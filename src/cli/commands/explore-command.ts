@@ -3,6 +3,7 @@ import { Command, Option } from 'commander';
 import { moduleExists, pathOf } from '../../../actors/support/module-files.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { checkOutput, type OutputKind } from '../../support/output-file.ts';
 import { versionOfPackage } from '../../support/version.ts';
 import { PROTOCOL_MODEL_NAMES } from '../../tools/built-in-protocols.ts';
 import { RecordedSession } from '../../tools/inspector/sessions/recorded-session.ts';
@@ -38,6 +39,8 @@ interface ExploreArguments extends InspectArguments, Partial<WorldBounds> {
   readonly replay?: string;
   readonly json: boolean;
 }
+
+const SAVED_RUN: OutputKind = { name: 'a saved run', signature: '{"smallWorld":' };
 
 /** The file format that `--save` writes and `--replay` reads. */
 interface SavedRun {
@@ -137,7 +140,8 @@ export function exploreCommand(setExitStatus: (status: number) => void): Command
 }
 
 async function explore(options: ExploreArguments): Promise<number> {
-  const { nodes, operations } = options;
+  const { nodes, operations, save } = options;
+  if (save !== undefined) checkOutput('--save', save, SAVED_RUN);
   const world: SavedRun['settings'] =
     options.after === undefined
       ? { protocol: options.protocol ?? 'raft', nodes, operations }

@@ -1,10 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { Command, Option } from 'commander';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { checkOutput, type OutputKind } from '../../support/output-file.ts';
 import { toChrome } from '../../traces/exports/chrome.ts';
 import { MERMAID_EVENTS_MAX, toMermaid } from '../../traces/exports/mermaid.ts';
 import type { Selection } from '../../traces/exports/selection.ts';
-import { toShiviz } from '../../traces/exports/shiviz.ts';
+import { SHIVIZ_PARSER, toShiviz } from '../../traces/exports/shiviz.ts';
 import { readTrace } from '../../traces/read-trace.ts';
 import type { Trace } from '../../traces/trace.ts';
 import { nameOfInput, readInput } from '../input.ts';
@@ -13,6 +14,12 @@ import { writeError } from '../output/streams.ts';
 
 const FORMATS = ['shiviz', 'chrome', 'mermaid'] as const;
 type Format = (typeof FORMATS)[number];
+
+const OUTPUTS: Readonly<Record<Format, OutputKind>> = {
+  shiviz: { name: 'a log for ShiViz', signature: SHIVIZ_PARSER },
+  chrome: { name: 'an export for Perfetto', signature: '{"displayTimeUnit":"ms","traceEvents":' },
+  mermaid: { name: 'a sequence diagram', signature: 'sequenceDiagram' },
+};
 
 interface ExportArguments extends Selection {
   readonly format: Format;
@@ -41,6 +48,7 @@ export function exportCommand(setExitStatus: (status: number) => void): Command 
 }
 
 async function exportFile(path: string, { format, output, ...selection }: ExportArguments): Promise<void> {
+  if (output !== undefined) checkOutput('--output', output, OUTPUTS[format]);
   const trace = readTrace(nameOfInput(path), await readInput(path));
   const drawing = draw(trace, format, selection);
   if (output === undefined) {

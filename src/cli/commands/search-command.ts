@@ -1,7 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible } from '../../support/exit-status.ts';
+import { checkOutput } from '../../support/output-file.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
 import { type Explained, explain } from '../../tools/simulation/search/explain.ts';
@@ -10,6 +12,7 @@ import { readKeptRuns, writeKeptRuns } from '../../tools/simulation/search/kept-
 import type { Failing } from '../../tools/simulation/search/shrink.ts';
 import { replayCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
+import { TRACE_FILE } from '../../traces/trace-file.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { counted } from '../output/explore-report.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
@@ -65,6 +68,7 @@ export function searchCommand(setExitStatus: (status: number) => void): Command 
 
 async function search(options: SearchArguments, signal: AbortSignal): Promise<number> {
   const { protocol, runs, seed, keep, faults, nodes, json } = options;
+  if (options.trace !== undefined) checkOutput('--trace', options.trace, TRACE_FILE);
   const settings: SwarmSettings = {
     protocol,
     ...(faults === undefined ? {} : { faults }),
@@ -101,7 +105,8 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   const found = failing as Failing | undefined;
   if (keep !== undefined)
     writeKeptRuns(keep, name, [...corpus.best(KEPT_MAX), ...untried].slice(0, KEPT_MAX));
-  const file = options.trace ?? join(tmpdir(), `synod-${name}-${seed}-${examined}.jsonl`);
+  // Other users can write to the temporary folder, so they must not be able to predict the name.
+  const file = options.trace ?? join(tmpdir(), `synod-${name}-${randomUUID().slice(-12)}.jsonl`);
   if (found !== undefined) bar.describe(`${name}: found a violation; shrinking the run`);
   const explained = found && (await explain(found, { ...settings, file, signal }));
   bar[Symbol.dispose]();

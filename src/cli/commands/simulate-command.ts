@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
 import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../../support/exit-status.ts';
+import { checkOutput } from '../../support/output-file.ts';
 import { CLUSTER_PROTOCOL_NAMES, SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import type { Session } from '../../tools/inspector/sessions/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/sessions/simulated-cluster-session.ts';
@@ -13,6 +14,7 @@ import { inspectCommandFor, simulateCommandFor } from '../../tools/simulation/sw
 import type { Verdict } from '../../tools/simulation/swarm/examine.ts';
 import { type SwarmSettings, swarm } from '../../tools/simulation/swarm/swarm.ts';
 import { isDefinedProtocol } from '../../tools/simulation/user-protocol/define-protocol.ts';
+import { TRACE_FILE } from '../../traces/trace-file.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
@@ -96,6 +98,7 @@ async function sessionOf({ protocol, seed = 1, nodes }: SimulateArguments): Prom
 
 async function simulate(options: SimulateArguments, signal: AbortSignal): Promise<number> {
   const { protocol, seed, seedFrom, until, faults, nodes, trace, json } = options;
+  if (trace !== undefined) checkOutput('--trace', trace, TRACE_FILE);
   if (seed !== undefined && options.seeds !== undefined)
     throw new UsageError('--seed runs a single seed and cannot be combined with --seeds');
   const settings: SwarmSettings = {

@@ -11,6 +11,7 @@ import { isError } from '../../../actors/support/realms.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError, BadOptionError } from '../../errors.ts';
 import type { Keyring } from '../../support/keyring.ts';
+import type { OutputKind } from '../../support/output-file.ts';
 import type { ProtocolName } from '../protocols.ts';
 import { type Progress, throwIfAborted } from './progress.ts';
 
@@ -30,6 +31,7 @@ import { type Progress, throwIfAborted } from './progress.ts';
  */
 const SIGNATURE = /^synod backup (\d+)/;
 const OWN_SIGNATURE = `synod backup ${FORMAT_VERSION}`;
+export const BACKUP_FILE: OutputKind = { name: 'a backup', signature: 'synod backup ' };
 const FORMATS: readonly number[] = [1, 2, 3, ...SHARED_FORMATS];
 const LENGTH_BYTES = 4;
 const DIGEST_BYTES = 32;

@@ -2,13 +2,15 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { readClusterFile } from '../../../actors/storage/folder/cluster-file.ts';
 import { BadOptionError } from '../../errors.ts';
+import { checkOutput } from '../../support/output-file.ts';
+import { BACKUP_FILE } from './backup-file.ts';
 
 /** The names that a data folder uses or may use later. Some file systems ignore case. */
 const OWN_NAME = /^(cluster\.json(\.draft)?|in-use\.lock|in-use-by-.*|\d+(\.damaged-\d+)?)$/i;
 
 /**
  * Checks the path of a backup before any data is read.
- * @throws BadOptionError if the path cannot name a file, or if it belongs to any data folder.
+ * @throws BadOptionError if the path cannot name a file, belongs to any data folder, or names a file that is no backup.
  */
 export function checkTarget(file: string): void {
   if (file.endsWith('/') || file.endsWith(sep) || isFolder(file))
@@ -20,6 +22,7 @@ export function checkTarget(file: string): void {
   if (existsSync(file)) paths.push(realpathSync.native(file));
   if (paths.some((path) => isInDataFolder(path) || isBesideDatabase(path)))
     throw new BadOptionError('file', file, "a path that is not among a data folder's own files");
+  checkOutput('file', file, BACKUP_FILE);
 }
 
 function isInDataFolder(path: string): boolean {

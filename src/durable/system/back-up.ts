@@ -22,14 +22,14 @@ export interface ActorBackup {
 export interface Backups {
   /**
    * Writes a backup of all actors to a file while the system keeps running. The backup includes every call that
-   * was acknowledged before this one, and no event between actors is lost or duplicated. An existing file is
-   * replaced only when the backup is complete.
+   * was acknowledged before this one, and no event between actors is lost or duplicated. An earlier backup is
+   * replaced only when the new one is complete.
    *
    * `restoreBackup` restores the file to a data folder with any number of threads, a replicated system or PostgreSQL.
    *
    * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system is in memory.
    * @throws PostgresError if the database cannot be read, or does not respond within `timeoutMs`.
-   * @throws BadOptionError if `file` is not a usable path, or is among a data folder's own files.
+   * @throws BadOptionError if `file` is not a usable path, is among a data folder's own files, or is another kind of file.
    * @throws TimeoutError if a thread stays down, or NoQuorumError if a majority of the nodes does.
    * @throws GivenUpError if `signal` is aborted, or a disk error if the file cannot be written.
    *

@@ -1,3 +1,4 @@
+import type { OutputKind } from '../../support/output-file.ts';
 import type { RateRow } from './rates.ts';
 
 type PlottedRow = Omit<RateRow, 'operation'> & { readonly operation: string };
@@ -13,6 +14,11 @@ interface Axis {
   readonly ticks: readonly number[];
   scale(value: number): number;
 }
+
+export const PLOT_FILE: OutputKind = {
+  name: 'a plot of synod bench',
+  signature: `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" font-family="sans-serif" font-size="13">`,
+};
 
 /**
  * Plots latency against throughput as SVG, with a line for each system and operation, and a point for each
@@ -35,7 +41,7 @@ export function drawPlot(rows: readonly PlottedRow[]): string {
     series.set(name, [...(series.get(name) ?? []), row]);
   }
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" font-family="sans-serif" font-size="13">`,
+    PLOT_FILE.signature,
     `<rect width="${WIDTH}" height="${HEIGHT}" fill="#fff"/>`,
     ...x.ticks.flatMap((rate) => [
       line([x.scale(rate), bottom], [x.scale(rate), MARGIN.top]),

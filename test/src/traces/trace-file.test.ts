@@ -20,7 +20,7 @@ describe('trace files', () => {
   after(() => workplace[Symbol.dispose]());
 
   function written(close = true): string {
-    const path = workplace.file('run.jsonl', 'what was there before');
+    const path = workplace.file('run.jsonl', '{"trace":"synod" and what else was there before');
     const trace = new TraceFile(path, { world: 'simulated', protocol: 'paxos', seed: 7 });
     for (const record of RECORDS) trace.write(record);
     if (close) trace.close({ violated: true, invariant: 'agreement', message: 'slot 1\nhas two' });

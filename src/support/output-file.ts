@@ -1,0 +1,44 @@
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { BadOptionError } from '../errors.ts';
+
+/** A kind of file that Synod writes. */
+export interface OutputKind {
+  /** With its article, as in `a trace`. */
+  readonly name: string;
+  /** The text with which every such file begins. */
+  readonly signature: string;
+}
+
+/**
+ * Checks that writing to a path destroys nothing but an earlier output of the same kind. Empty files, pipes and devices pass.
+ * @param option The name of the option or argument that has the path.
+ * @throws BadOptionError if the path names any other file.
+ */
+export function checkOutput(option: string, path: string, { name, signature }: OutputKind): void {
+  if (!hasContent(path) || beginsWith(path, Buffer.from(signature))) return;
+  const message = `${option}: ${path} exists and is not ${name}, so it was not replaced. Choose another path, or delete the file`;
+  throw new BadOptionError(option, path, '', message);
+}
+
+function hasContent(path: string): boolean {
+  try {
+    const stats = statSync(path);
+    return stats.isFile() && stats.size > 0;
+  } catch {
+    // If the path is unusable, the write reports why.
+    return false;
+  }
+}
+
+function beginsWith(path: string, expected: Buffer): boolean {
+  try {
+    const file = openSync(path, 'r');
+    using _ = { [Symbol.dispose]: () => closeSync(file) };
+    const start = Buffer.alloc(expected.length);
+    readSync(file, start);
+    return start.equals(expected);
+  } catch {
+    // A file that cannot be read may be of any kind.
+    return false;
+  }
+}
