@@ -81,6 +81,15 @@ describe('the package that npm pack creates', () => {
     expect(files.filter((file) => /^(actors|machines|src|docs\/internals)\//.test(file))).to.deep.equal([]);
   });
 
+  it('has no example that would install the unrelated package named synod from the registry', () => {
+    const manifests = files.filter((file) => /^examples\/.*package\.json$/.test(file));
+    expect(manifests).not.to.be.empty;
+    for (const file of manifests) {
+      const { dependencies, devDependencies } = JSON.parse(readFileSync(installed(file), 'utf8'));
+      expect({ ...dependencies, ...devDependencies }, file).not.to.have.property('synod');
+    }
+  });
+
   it('passes publint', () => expectToPass('publint', 'run', tarball, '--strict'));
 
   // The package has only ES modules, which `require` can load, but attw models Node.js 16. The
