@@ -7,7 +7,13 @@ import { nodeNames, planOf } from './cluster-plan.ts';
 import type { EventualCluster } from './eventual/eventual-cluster.ts';
 import type { NodeGroupOptions } from './node-group.ts';
 import type { ProtocolName, ProtocolSettings } from './protocols.ts';
-import { type StartNodes, startOnThreads, THREAD_RULES, type ThreadOptions } from './start-on-threads.ts';
+import {
+  checkDataDir,
+  type StartNodes,
+  startOnThreads,
+  THREAD_RULES,
+  type ThreadOptions,
+} from './start-on-threads.ts';
 import type { TransactionCluster } from './transactions/transaction-cluster.ts';
 import type { CreateTransactionClusterOptions } from './transactions/transaction-options.ts';
 
@@ -84,6 +90,7 @@ export function createCluster<Name extends ProtocolName>(
 ): Promise<Cluster>;
 export async function createCluster(options: AnyCreateOptions): Promise<AnyCluster> {
   checkClusterOptions(options, THREAD_RULES);
+  checkDataDir(options);
   return createWith(startOnThreads, options);
 }
 

@@ -91,6 +91,19 @@ export const THREAD_RULES: Rules<ThreadOptions> = {
   ref: flag,
 };
 
+/**
+ * Rejects `dataDir: undefined`. It usually comes from a variable that is not set, and would give a system that forgets its data.
+ * @throws BadOptionError.
+ */
+export function checkDataDir(options: Pick<ThreadOptions, 'dataDir' | 'journal'>): void {
+  if ('dataDir' in options && options.dataDir === undefined && options.journal !== 'memory')
+    throw new BadOptionError(
+      'dataDir',
+      undefined,
+      'a folder. To keep no data after closing, leave the option out',
+    );
+}
+
 /** Describes the group of nodes to start. */
 export interface GroupOptions
   extends Pick<

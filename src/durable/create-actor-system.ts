@@ -15,7 +15,7 @@ import {
 } from '../../actors/support/options.ts';
 import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
-import { THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
+import { checkDataDir, THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import type { BackendOptions } from './backends/backend-options.ts';
 import { startLocal } from './backends/local/start-local.ts';
 import type { PostgresTarget } from './backends/postgres/options.ts';
@@ -231,6 +231,7 @@ async function create<Module>(
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   const replicateRule = given?.replicate === undefined ? anything : (await loadReplication()).REPLICATE_RULE;
   checkOptions(optionsRule(replicateRule), given);
+  if (!('postgres' in given)) checkDataDir(given);
   const { inspect, onOpen: _, services, onAttemptFailed, ...options } = given;
   const module = await loadMachines(options.machines);
   const receiver = new InspectionReceiver(options.onWarning);

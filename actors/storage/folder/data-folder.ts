@@ -20,7 +20,7 @@ import {
   readClusterFile,
   writeClusterFile,
 } from './cluster-file.ts';
-import { flushNames, makeFolder, pathExists } from './files.ts';
+import { closeToOthers, flushNames, makeFolder, pathExists } from './files.ts';
 import { claimFolder, type FolderClaim, nameOfThisProcess } from './folder-lock.ts';
 
 /** Identifies the cluster that a data folder belongs to. */
@@ -57,6 +57,10 @@ export async function openDataFolder(directory: string, identity: ClusterIdentit
     if (difference !== undefined) throw new WrongFolderError(path, difference, remedyFor(known, identity));
     const folder = new DataFolder(path, claimed, known);
     folder.raiseFormat(FORMAT_VERSION);
+    // The data folder itself may have other uses, so only the nodes' folders are closed.
+    const nodeFolders = known.members.map(folderNameOf);
+    for (const name of readdirSync(path))
+      if (nodeFolders.includes(name.replace(/\.damaged-\d+$/, ''))) closeToOthers(join(path, name));
     return folder;
   } catch (error) {
     claimed.release();

@@ -1,4 +1,5 @@
 import {
+  chmodSync,
   closeSync,
   existsSync,
   fsyncSync,
@@ -17,8 +18,8 @@ import { isError } from '../../support/realms.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
 import { bytesOf } from '../lmdb/packed-transaction.ts';
 
-/** Error codes that mean this user cannot open the folder, or the file system cannot flush folders. */
-const CANNOT_FLUSH = ['EACCES', 'EPERM', 'EINVAL', 'ENOTSUP'];
+/** Error codes that mean this user may not flush or change a folder, or that its file system cannot. */
+const NOT_POSSIBLE = ['EACCES', 'EPERM', 'EINVAL', 'ENOTSUP'];
 
 /** Flushes a file's content to disk. */
 export function flushFile(path: string): void {
@@ -35,7 +36,7 @@ export function flushFolder(folder: string): void {
   try {
     flush(folder, 'r');
   } catch (error) {
-    if (!(isError(error) && 'code' in error && CANNOT_FLUSH.includes(String(error.code)))) throw error;
+    if (!(isError(error) && 'code' in error && NOT_POSSIBLE.includes(String(error.code)))) throw error;
   }
 }
 
@@ -68,25 +69,48 @@ export function pathExists(path: string): boolean {
   }
 }
 
+interface FolderOptions {
+  /** The maximum number of folders to create. */
+  readonly levelsMax?: number;
+  /** The permissions of new folders. By default, only their owner has access. */
+  readonly mode?: number;
+}
+
 /**
  * Durably creates a folder and its missing ancestors. Avoids the recursive `mkdir` of Node.js, which retries
  * forever if the kernel returns ENOENT inside an existing folder, as it does in /proc.
- * @param levelsMax the maximum number of folders to create.
  * @throws an error from {@link diskErrorOf}.
  */
-export function makeFolder(folder: string, levelsMax = Number.POSITIVE_INFINITY): void {
+export function makeFolder(
+  folder: string,
+  { levelsMax = Number.POSITIVE_INFINITY, mode = 0o700 }: FolderOptions = {},
+): void {
   const missing: string[] = [];
   for (let path = resolve(folder); !existsSync(path) && missing.length < levelsMax; path = dirname(path))
     missing.unshift(path);
   for (const path of missing) {
     try {
-      mkdirSync(path);
+      mkdirSync(path, mode);
       flushFolder(dirname(path));
     } catch (error) {
       // Another process or thread created the folder first.
       if (isError(error) && 'code' in error && error.code === 'EEXIST') continue;
       throw diskErrorOf(folder, error);
     }
+  }
+}
+
+/**
+ * Removes all access to a folder for users outside its group. Does nothing if the folder is missing or has another owner, or
+ * if its file system has no permissions.
+ */
+export function closeToOthers(folder: string): void {
+  const stats = statSync(folder, { throwIfNoEntry: false });
+  if (stats === undefined || stats.uid !== process.geteuid?.() || (stats.mode & 0o007) === 0) return;
+  try {
+    chmodSync(folder, stats.mode & 0o7770);
+  } catch (error) {
+    if (!(isError(error) && 'code' in error && NOT_POSSIBLE.includes(String(error.code)))) throw error;
   }
 }
 
@@ -152,7 +176,7 @@ export function hasFiles(folder: string): boolean {
 export function reserveFiles(folder: string): void {
   // Create at most the node's folder and its journal or store folder. A data folder that was deleted must not
   // be recreated.
-  makeFolder(folder, 2);
+  makeFolder(folder, { levelsMax: 2 });
   const lock = join(folder, 'lock.mdb');
   if (!pathExists(lock)) makeFile(lock, LOCK_FILE_BYTES);
   if (hasFiles(folder)) return;

@@ -97,7 +97,7 @@ function writeAll(folder: string, files: ReadonlyMap<string, string>): void {
     throw new UsageError(
       `${folder} already contains ${conflicts.join(', ')}, so nothing was written. Move what is in the way, or pass a new folder: synod init FOLDER`,
     );
-  makeFolder(folder);
+  makeFolder(folder, { mode: 0o777 });
   const created: string[] = [];
   try {
     for (const [name, content] of files) {

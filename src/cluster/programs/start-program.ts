@@ -16,7 +16,7 @@ import {
 import { GROUP_RULES, type NodeGroupOptions } from '../node-group.ts';
 import { programWarningEmitter } from '../node-warnings.ts';
 import type { StartNodes } from '../start-on-threads.ts';
-import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../start-on-threads.ts';
+import { checkDataDir, startOnThreads, THREAD_RULES, type ThreadOptions } from '../start-on-threads.ts';
 import { ProgramCluster } from './program-cluster.ts';
 
 /** Identifies a user's program. */
@@ -81,6 +81,7 @@ export function referenceTo({ program, options = {} }: ProgramOptions): ProgramR
  */
 export async function startProgram(options: StartProgramOptions): Promise<ProgramCluster> {
   checkOptions(START_OPTIONS, options);
+  checkDataDir(options);
   const { name, dataDir } = options;
   // An older folder has the bare name of its program, even if that is a built-in one.
   const hasBareName =

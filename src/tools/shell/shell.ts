@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { createInterface, type Interface } from 'node:readline';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { SynodError } from '../../../actors/support/errors.ts';
@@ -236,10 +236,11 @@ export async function readHistory(file: string): Promise<string[]> {
   }
 }
 
-/** Saves the command history. */
+/** Saves the command history. It has the values that the user has typed, so only its owner may read it. */
 export async function writeHistory(file: string, history: readonly string[]): Promise<void> {
   try {
-    await writeFile(file, `${history.join('\n')}\n`);
+    await writeFile(file, `${history.join('\n')}\n`, { mode: 0o600 });
+    await chmod(file, 0o600);
   } catch {
     // The history is only a convenience, so write errors are ignored.
   }

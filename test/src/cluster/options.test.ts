@@ -120,7 +120,7 @@ describe('cluster option validation', () => {
   it('treats undefined options as defaults, and validates client and call options', async () => {
     await using cluster = await createCluster({
       ...paxos,
-      dataDir: undefined,
+      trace: undefined,
       seed: undefined,
     } as typeof paxos);
     const numbers = { timeoutMs: -1, inFlightMax: -1 };
