@@ -15,6 +15,9 @@ const OWN_NAME = /^(cluster\.json(\.draft)?|in-use\.lock|in-use-by-.*|\d+(\.dama
 export function checkTarget(file: string): void {
   if (file.endsWith('/') || file.endsWith(sep) || isFolder(file))
     throw new BadOptionError('file', file, 'the path of a file, not of a folder');
+  // The finished backup is renamed to this path, which would remove a device or a pipe.
+  if (existsSync(file) && !statSync(file).isFile())
+    throw new BadOptionError('file', file, 'the path of a regular file, not of a device or a pipe');
   const parent = dirname(file);
   if (!isFolder(parent)) throw new BadOptionError('file', file, 'a path in a folder that exists');
   // A symbolic link can lead into a data folder, or out of one to a node's files on another disk.

@@ -1,7 +1,9 @@
+import { execFileSync } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { checkTarget } from '../../../src/cluster/backup/backup-target.ts';
 import { checkOutput } from '../../../src/support/output-file.ts';
 import { TraceFile } from '../../../src/traces/trace-file.ts';
 import { thrownBy } from '../../errors.ts';
@@ -36,6 +38,13 @@ describe('the check of an output file', () => {
           message: `--output: ${name} exists and is not a drawing, so it was not replaced. Choose another path, or delete the file`,
         });
     });
+
+  it('rejects a pipe for a backup, which would remove it', function () {
+    if (process.platform === 'win32') this.skip();
+    const pipe = join(folder(), 'pipe');
+    execFileSync('mkfifo', [pipe]);
+    expect(() => checkTarget(pipe)).to.throw('not of a device or a pipe');
+  });
 
   it('lets a trace replace a trace, but not a script', () => {
     const write = (path: string, seed: number): void =>
