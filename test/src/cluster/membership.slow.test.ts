@@ -65,7 +65,9 @@ async function leaderOf(cluster: Cluster): Promise<number> {
 
 describe('Raft membership with real threads and disks', () => {
   const folder = useTemporaryFolder();
-  const options = { protocol: 'raft', nodes: 3, application: kv } as const;
+  // These tests assert which node leads. With the default timeout, a busy host causes elections of its own.
+  const settings = { electionTimeoutMs: 1000 };
+  const options = { protocol: 'raft', nodes: 3, application: kv, settings } as const;
 
   it('adds, removes and replaces nodes under load without failing or losing a write', async () => {
     await using cluster = await createCluster({ ...options, dataDir: folder() });
