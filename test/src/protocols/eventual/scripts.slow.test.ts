@@ -156,7 +156,7 @@ async function check({ seed, inFlightMax, network, early, steps }: Script): Prom
         }
         break;
       case 'kill':
-        await act(run.killServer(step.server));
+        await act(run.faults.crash(step.server));
         break;
       case 'join':
         joined.add(step.server);
