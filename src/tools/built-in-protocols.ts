@@ -49,7 +49,10 @@ export function choiceOf(name: ClusterProtocolName, coordinator: CoordinatorKind
   return name === '2pc' ? { protocol: name, coordinator } : ({ protocol: name } as ProtocolChoice);
 }
 
-/** Returns the name of the protocol that a built-in cluster runs. */
-export function nameOfChoice(choice: ProtocolChoice): ClusterProtocolName {
+/** Returns the name that `--protocol` accepts for a cluster, its options or a measurement of it. */
+export function nameOfChoice<Name extends string>(choice: {
+  readonly protocol: Name;
+  readonly coordinator?: string | undefined;
+}): Name | 'paxos-commit' {
   return choice.protocol === '2pc' && choice.coordinator === 'replicated' ? 'paxos-commit' : choice.protocol;
 }

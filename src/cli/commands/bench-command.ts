@@ -35,6 +35,7 @@ import { benchSimulation } from '../../tools/bench/simulation-bench.ts';
 import { KEY_COUNT } from '../../tools/bench/workload.ts';
 import {
   choiceOf,
+  nameOfChoice,
   SIMULATED_PROTOCOL_NAMES,
   type SimulatedProtocolName,
 } from '../../tools/built-in-protocols.ts';
@@ -50,7 +51,6 @@ import { addressList, withNetworkOptions } from '../network-arguments.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { type AnyRow, drawRows } from '../output/bench-tables.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
-import { protocolNameOf } from '../output/protocol-name.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { protocolAmong } from '../protocol-option.ts';
 import { nodesOn, testbedIn, withTestbedOptions } from '../testbed-arguments.ts';
@@ -311,7 +311,7 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   const note = (line: string) => void notes.push(line);
   for (const [index, system] of systems.entries()) {
     const progress = (what: string, done: number) =>
-      bar.update((index + done) / systems.length, `${protocolNameOf(system)}: ${what}`);
+      bar.update((index + done) / systems.length, `${nameOfChoice(system)}: ${what}`);
     const dataDir = join(folder?.path ?? '', String(index));
     if (folder !== undefined) makeFolder(dataDir);
     for await (const row of rowsOf(system, options, { dataDir, signal, progress, note })) {

@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { interruptible } from '../../support/exit-status.ts';
+import { nameOfChoice } from '../../tools/built-in-protocols.ts';
 import { runInspectedShell } from '../inspected-shell.ts';
 import {
   addressList,
@@ -10,7 +11,6 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
-import { protocolNameOf } from '../output/protocol-name.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { writeError } from '../output/streams.ts';
 
@@ -43,7 +43,7 @@ async function connect(
     input,
     output: process.stdout,
     errors: process.stderr,
-    greeting: `${cluster.nodes.length} nodes running ${protocolNameOf(cluster)}`,
+    greeting: `${cluster.nodes.length} nodes running ${nameOfChoice(cluster)}`,
     historyFile: undefined,
     signal,
   };

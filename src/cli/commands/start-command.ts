@@ -22,6 +22,7 @@ import {
   CLUSTER_PROTOCOL_NAMES,
   type ClusterProtocolName,
   choiceOf,
+  nameOfChoice,
 } from '../../tools/built-in-protocols.ts';
 import { isTerminal } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
@@ -161,7 +162,7 @@ function events(): ClusterEvents {
 
 function greetingOf({ protocol, coordinator }: StartArguments, cluster: AnyCluster): string {
   const nodes = cluster.nodes.length;
-  switch (coordinator === 'replicated' ? 'paxos-commit' : protocol) {
+  switch (nameOfChoice({ protocol, coordinator })) {
     case 'paxos-commit':
       return `${nodes} nodes running Paxos Commit; any node can lead the other ${nodes - 1}`;
     case '2pc':

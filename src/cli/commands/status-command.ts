@@ -6,6 +6,7 @@ import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { nameOfChoice } from '../../tools/built-in-protocols.ts';
 import { printStatus, statusOf } from '../../tools/shell/status.ts';
 import {
   addressList,
@@ -13,7 +14,6 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
-import { protocolNameOf } from '../output/protocol-name.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
@@ -54,7 +54,7 @@ export function statusCommand(setExitStatus: (status: number) => void): Command 
       { isForStatus: true },
     );
     const id = cluster.id === undefined ? '' : ` in cluster ${cluster.id}`;
-    note(`synod: ${await countMembers(cluster)} nodes running ${protocolNameOf(cluster)}${id}`);
+    note(`synod: ${await countMembers(cluster)} nodes running ${nameOfChoice(cluster)}${id}`);
     const isServing = await printStatusOf(cluster);
     for (const node of cluster.nodes) {
       const reason = cluster.whyDown(node);

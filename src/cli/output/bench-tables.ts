@@ -14,7 +14,7 @@ import type { FaultRow, ProgramRow } from '../../tools/bench/programs/program-be
 import type { RateRow } from '../../tools/bench/rates.ts';
 import { RATED_OPERATIONS } from '../../tools/bench/rates.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
-import { protocolNameOf } from './protocol-name.ts';
+import { nameOfChoice } from '../../tools/built-in-protocols.ts';
 
 export type AnyRow =
   | BenchRow
@@ -239,7 +239,7 @@ function grouped(number: number): string {
 
 export function drawRates(rows: readonly (RateRow | ProgramRow)[]): string {
   return drawTable(rows, [
-    ['protocol', protocolNameOf],
+    ['protocol', nameOfChoice],
     ['operation', (row) => row.operation],
     ['in flight', (row) => row.inFlight],
     ['per second', (row) => grouped(row.perSecond)],
