@@ -22,9 +22,10 @@ const COMMIT = '1b2fed2e';
 const PATIENT = { timeoutMs: WAIT_MS_MAX };
 const NODES = [0, 1, 2];
 
+const storedValue = (key: string) => (key === 'key 7' ? undefined : key.replace('key', 'value'));
+
 async function expectAll(get: Store['get'], keys: readonly string[] = KEYS): Promise<void> {
-  const values = keys.map((key) => (key === 'key 7' ? undefined : key.replace('key', 'value')));
-  expect(await Promise.all(keys.map((key) => get(key)))).to.deep.equal(values);
+  expect(await Promise.all(keys.map((key) => get(key)))).to.deep.equal(keys.map(storedValue));
   expect(await get('binary')).to.deep.equal(BINARY);
 }
 
@@ -125,6 +126,9 @@ describe('a cluster of release 0.5.0 whose processes were all killed', () => {
         await hosts[0]!.store.put('new', 'written');
         for (const { store } of hosts) {
           await until(async () => (await store.get('new')) === 'written');
+          // The eventual store orders no writes of different keys, so the new write can overtake the stored ones.
+          if (name === 'eventual')
+            for (const key of KEYS) await until(async () => (await store.get(key)) === storedValue(key));
           await expectAll((key) => store.get(key));
         }
         expect(new Set(hosts.map(({ cluster }) => cluster.id)).size).to.equal(1);
