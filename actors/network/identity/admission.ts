@@ -172,9 +172,11 @@ function clusterOf(
  * the node briefly waits for peers that may be restarting together with it.
  */
 function resumeWithLosses({ needsConfirmation, waitedMs }: Candidate, peers: readonly PeerReport[]): Verdict {
-  const silent = peers.filter(({ standing }) => standing === undefined);
-  if (!needsConfirmation || silent.length === 0 || waitedMs >= CHECK_MS_MAX) return { kind: 'start' };
-  return wait('checking', `it has no response yet from ${describePeers(silent)}`);
+  const pending = peers.filter(
+    ({ standing }) => standing === undefined || (standing.doubtsMark && standing.status !== 'serving'),
+  );
+  if (!needsConfirmation || pending.length === 0 || waitedMs >= CHECK_MS_MAX) return { kind: 'start' };
+  return wait('checking', `it has no confirmation yet from ${describePeers(pending)}`);
 }
 
 /** Decides for a node that has run in its cluster before. */

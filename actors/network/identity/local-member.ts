@@ -63,6 +63,8 @@ export class LocalMember {
   #isCopy: boolean;
   /** The peers that remember the node's current incarnation, and nothing that the folder lacks. */
   readonly #confirming = new Set<string>();
+  /** The peers whose last standing has `doubtsMark`. */
+  readonly #doubting = new Set<string>();
 
   /** @throws CorruptFolderError, or a disk error. */
   constructor(options: LocalMemberOptions) {
@@ -83,14 +85,24 @@ export class LocalMember {
     return this.#isCopy || this.writes <= (this.#record.runs.at(-1)?.writesBefore ?? 0);
   }
 
+  /** The peers that may know of later writes than the folder has: each listed peer, and each peer of the last run. */
+  get #witnesses(): string[] {
+    const { name, listed } = this.#options;
+    return [...listed, ...(this.#record.lastStart?.peers ?? [])].filter((peer) => peer !== name);
+  }
+
   /**
-   * Whether peers have shown that the disk was not rolled back, which no local check can. Each listed peer, and each peer
-   * of the last run, may be the only one that knows of later writes.
+   * Whether peers have shown that the disk was not rolled back, which no local check can. A peer that was rolled back too
+   * may have forwarded later writes to a third server, so each peer must also be sure of its own disk.
    */
   get #isConfirmed(): boolean {
-    const { name, listed } = this.#options;
-    const peers = [...listed, ...(this.#record.lastStart?.peers ?? [])];
-    return peers.every((peer) => peer === name || this.#confirming.has(peer));
+    return this.#witnesses.every((peer) => this.#confirming.has(peer) && !this.#doubting.has(peer));
+  }
+
+  #doubtsMarkOf(peer: string): boolean {
+    if (!this.#options.policy.acceptsLostData) return false;
+    if (this.#isAdmitted) return !this.#record.lastStart?.peers.includes(peer);
+    return this.#startsAsCopy || !this.#witnesses.every((witness) => this.#confirming.has(witness));
   }
 
   get view(): ClusterView {
@@ -133,6 +145,7 @@ export class LocalMember {
       hasData: this.#state !== 'empty',
       writes: this.writes,
       ...(remembered && { remembered }),
+      ...(this.#doubtsMarkOf(peer) && { doubtsMark: true }),
     };
   }
 
@@ -278,6 +291,8 @@ export class LocalMember {
     const { outdated, lastStart, runs } = this.#record;
     if (outdated !== undefined) throw new OutdatedNodeError(outdated.reason, RAN_ROLLED_BACK);
     this.#confirming.delete(peer);
+    if (standing.doubtsMark) this.#doubting.add(peer);
+    else this.#doubting.delete(peer);
     if (this.#startsAsCopy) return;
     // The peer's mark belongs to a second process, and the peer rejects this one while that lasts.
     if (standing.connectedRun !== undefined && standing.connectedRun !== runs.at(-1)?.id) return;

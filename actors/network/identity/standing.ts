@@ -31,6 +31,8 @@ export interface Standing extends ClusterView, History {
   readonly writes: number;
   /** The sender's latest mark of the receiver. */
   readonly remembered?: Mark;
+  /** Whether the sender's own disk may have been rolled back since it last saw the receiver, so that its mark may be too low. */
+  readonly doubtsMark?: boolean;
   /** The id of the receiver's run that the sender is connected to. */
   readonly connectedRun?: number;
 }
@@ -45,7 +47,8 @@ export function isStanding(value: unknown): value is Standing {
   if (!isObject(value)) return false;
   const { status, roster, founders, members, removed, addresses, restoredFrom } = value;
   const { hasData, hasQuorum, runs, writes, remembered, connectedRun, proposedId } = value;
-  const { voterSets = [], isRepairing = false, life = 0, endedLives = {}, knownLives = {} } = value;
+  const { voterSets = [], life = 0, endedLives = {}, knownLives = {} } = value;
+  const { isRepairing = false, doubtsMark = false } = value;
   return (
     STATUSES.includes(status as NodeStatus) &&
     (proposedId === undefined || isNonEmptyString(proposedId)) &&
@@ -54,7 +57,7 @@ export function isStanding(value: unknown): value is Standing {
     Array.isArray(voterSets) &&
     [founders, members, removed, ...voterSets].every((names) => isListOf(names, isNonEmptyString)) &&
     isStringRecord(addresses) &&
-    [hasData, hasQuorum, isRepairing].every((flag) => typeof flag === 'boolean') &&
+    [hasData, hasQuorum, isRepairing, doubtsMark].every((flag) => typeof flag === 'boolean') &&
     Array.isArray(runs) &&
     runs.every((run) => hasCounts(run, 'number', 'id', 'writesBefore')) &&
     (status !== 'serving' || runs.length > 0) &&

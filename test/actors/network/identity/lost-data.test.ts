@@ -320,6 +320,21 @@ describe('an eventual server whose disk was rolled back with its start marker', 
     servers.expectConnected(THREE);
   });
 
+  for (const starts of [['a1 a2'], ['a2', 'a1']])
+    it(`starts as a copy if a peer that may have forwarded its later writes was rolled back too: ${starts.join(', then ')}`, async () => {
+      servers = new Servers();
+      await servers.start(THREE);
+      const rollBacks = ['a1', 'a2'].map((host) => servers.snapshot(host));
+      // Server a0 learns of the later writes of a2, but not of those of a1.
+      servers.stop('a1');
+      servers.write('a2');
+      await servers.settle();
+      for (const rollBack of rollBacks) rollBack();
+      for (const hosts of starts) await servers.start(hosts, THREE);
+      expect(servers.starts.get('a1')!.previous).to.equal(undefined);
+      servers.expectConnected(THREE);
+    });
+
   /** Starts a1 on a snapshot that a2 confirms, because the snapshot predates a1's first meeting with a0. */
   async function rollBackOverNewPeer(list: string): Promise<void> {
     servers = new Servers();
