@@ -1,7 +1,8 @@
 import type { Dot } from './causality.ts';
+import { KeyFilter } from './key-filter.ts';
 import { counterOf, covers, mergeClocks, NO_CLOCK, type VectorClock } from './vector-clock.ts';
 
-/** A session remembers at least this many of the keys that it has read last, and at most twice as many. */
+/** A session has a separate floor for at least this many of the keys that it has read last, and for at most twice as many. */
 export const KEY_FLOORS_MIN = 4096;
 
 /** The state of a server at a read. */
@@ -26,36 +27,47 @@ interface KeyFloor extends ReadBasis {
 export class KeyFloors {
   #recent = new Map<string, KeyFloor>();
   #older = new Map<string, KeyFloor>();
+  /** The keys that have left both maps. They share one floor, which covers the floor of each. */
+  #oldest: { readonly keys: KeyFilter; floor: KeyFloor } | undefined;
 
   /**
    * Records a read, unless its value may have been deleted before an earlier read. Returns whether the session may see it.
    * @param puts The concurrent puts of the key, beginning with the one whose value the server has returned.
    */
   accept(key: string, puts: readonly Dot[], { applied, floor }: ReadBasis): boolean {
-    const known = this.#recent.get(key) ?? this.#older.get(key);
+    const known = this.#find(key);
     if (known === undefined) {
-      if (floor.length > 0) this.#recent.set(key, { puts, applied, floor });
+      if (floor.length > 0) this.#remember(key, { puts, applied, floor });
       return true;
     }
     const allowed = covers(applied, known.floor) ? puts : puts.filter((put) => !mayBeDeleted(put, known));
     if (allowed[0] !== puts[0]) return false;
-    this.#older.delete(key);
-    this.#recent.set(key, {
-      puts: allowed,
-      applied: mergeClocks(applied, known.applied),
-      floor: mergeClocks(floor, known.floor),
-    });
+    this.#remember(key, mergeFloors({ puts: allowed, applied, floor }, known));
     return true;
   }
 
-  /** Forgets the oldest keys if there are too many. Returns their floors, which the session's past must include instead. */
-  trim(): VectorClock {
-    if (this.#recent.size < KEY_FLOORS_MIN) return NO_CLOCK;
-    const forgotten = this.#older.values().reduce((clock, { floor }) => mergeClocks(clock, floor), NO_CLOCK);
+  #find(key: string): KeyFloor | undefined {
+    const known = this.#recent.get(key) ?? this.#older.get(key);
+    return known ?? (this.#oldest?.keys.mayHave(key) ? this.#oldest.floor : undefined);
+  }
+
+  #remember(key: string, floor: KeyFloor): void {
+    this.#older.delete(key);
+    this.#recent.set(key, floor);
+    if (this.#recent.size < KEY_FLOORS_MIN) return;
+    for (const [oldKey, oldFloor] of this.#older) {
+      this.#oldest ??= { keys: new KeyFilter(), floor: { puts: [], applied: NO_CLOCK, floor: NO_CLOCK } };
+      this.#oldest.keys.add(oldKey);
+      this.#oldest.floor = mergeFloors(this.#oldest.floor, oldFloor);
+    }
     this.#older = this.#recent;
     this.#recent = new Map();
-    return forgotten;
   }
+}
+
+/** Returns a floor that has the puts of `a`, and the clocks of both. */
+function mergeFloors(a: KeyFloor, b: ReadBasis): KeyFloor {
+  return { puts: a.puts, applied: mergeClocks(a.applied, b.applied), floor: mergeClocks(a.floor, b.floor) };
 }
 
 /** Returns whether the server of an earlier read had applied a put, but no longer had its version. */

@@ -30,14 +30,6 @@ export function mergeSessions(a: Session, b: Session): Session {
   return { order: mergeClocks(a.order, b.order), past: past.ranges };
 }
 
-/** Returns a session that also depends on every write that the clock covers. */
-export function withPast(session: Session, clock: VectorClock): Session {
-  if (clock.length === 0) return session;
-  const past = new WriteSet(session.past);
-  past.addClock(clock);
-  return { order: session.order, past: past.ranges };
-}
-
 /** Validates a session in a message. */
 export function isSession(value: unknown): value is Session {
   return (

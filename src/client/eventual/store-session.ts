@@ -9,12 +9,7 @@ import type {
   Values,
 } from '../../../machines/eventual/client-messages.ts';
 import { KeyFloors } from '../../../machines/eventual/versions/key-floors.ts';
-import {
-  mergeSessions,
-  NEW_SESSION,
-  type Session,
-  withPast,
-} from '../../../machines/eventual/versions/session.ts';
+import { mergeSessions, NEW_SESSION, type Session } from '../../../machines/eventual/versions/session.ts';
 import { Queue } from '../../../machines/shared/queue.ts';
 import {
   ClosedError,
@@ -331,7 +326,7 @@ export class StoreSession implements GatewayUser, Sender {
       if (this.#floors.accept(key, dots, response)) call.resolve(value as StoreValue | undefined);
       else call.reject(new DependencyError('a get', server));
     }
-    this.#session = withPast(mergeSessions(this.#session, session), this.#floors.trim());
+    this.#session = mergeSessions(this.#session, session);
     const rest = reads.filter(({ call }) => !call.isSettled);
     if (this.#server !== undefined) this.#read(this.#server, rest);
     this.#resume();

@@ -5,7 +5,7 @@ import { loadServerRecords } from '../../../machines/eventual/replica/records.ts
 import { ServerState } from '../../../machines/eventual/replica/server-state.ts';
 import { EVENTUAL_DEFAULTS } from '../../../machines/eventual/settings.ts';
 import { originOf } from '../../../machines/eventual/versions/origin.ts';
-import { NEW_SESSION, type Session, withPast } from '../../../machines/eventual/versions/session.ts';
+import { NEW_SESSION, type Session } from '../../../machines/eventual/versions/session.ts';
 import type { VectorClock } from '../../../machines/eventual/versions/vector-clock.ts';
 import { WriteSet } from '../../../machines/eventual/versions/write-set.ts';
 import fc from '../../fast-check.ts';
@@ -106,10 +106,12 @@ export class TestServer {
     return this.state.collect(upTo, () => false);
   }
 
-  /** Reads keys, and returns the session of a client that has since forgotten the floors of those keys. */
+  /** Reads keys, and returns a session whose past includes the floor, so that it needs no `KeyFloors`. */
   read(keys: readonly string[], session: Session = NEW_SESSION): Session {
     const results = this.state.read(keys, session.past, Number.POSITIVE_INFINITY);
-    return withPast(results.session, results.floor);
+    const past = new WriteSet(results.session.past);
+    past.addClock(results.floor);
+    return { order: results.session.order, past: past.ranges };
   }
 
   /** Returns the writes in the write log, as the runs that the server would send. */

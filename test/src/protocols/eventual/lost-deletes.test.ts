@@ -76,7 +76,7 @@ describe('a session that has found a key absent after its server removed a tombs
     expect(await run(observer!.get('key'))).to.equal('new');
   });
 
-  it('is not shown the deleted value after it has read more keys than it remembers', async () => {
+  it('is refused only the deleted value after it has read more keys than it has separate floors for', async () => {
     await using system = await withUnsharedDelete();
     const { reader, run } = system;
     await run(reader.get('deleted'));
@@ -85,6 +85,37 @@ describe('a session that has found a key absent after its server removed a tombs
     );
     await run(reader.moveTo(1));
     expect(await run(codeOf(reader.get('deleted')))).to.equal('SYNOD_DEPENDENCY');
+    expect(await run(reader.get('kept'))).to.equal(1);
+    expect(await run(reader.get('absent 0'))).to.equal(undefined);
+    await run(reader.put('deleted', 3));
+    expect(await run(reader.get('deleted'))).to.equal(3);
+  });
+});
+
+describe('a delete of a value that only an unreachable server has', () => {
+  it('keeps its tombstone until that server returns, and then removes only that value', async () => {
+    const { cluster, world } = createSimulatedCluster({ protocol: 'eventual', nodes: 2, seed: 1 });
+    await using _ = cluster;
+    const run = <Result>(promise: Promise<Result>) => world.runWhile(promise, LIMIT_MS);
+    const tombstones = async () => (await run(cluster.status())).nodes.map((node) => node.tombstones);
+    await run(cluster.start());
+    await run(cluster.stabilize());
+    await run(cluster.disconnect(0, 1));
+    const client = await run(cluster.client({ node: 0 }));
+    await run(Promise.all([client.put('kept', 1), client.put('deleted', 2)]));
+    await run(client.moveTo(1));
+    await run(client.delete('deleted'));
+    await world.run(LIMIT_MS);
+    const whileAway = await tombstones();
+    await run(cluster.connect(0, 1));
+    await run(cluster.stabilize());
+    await world.run(2 * LIMIT_MS);
+    for (const node of [0, 1])
+      expect(await run(Array.fromAsync(cluster.entries(node)))).to.deep.equal([['kept', 1]]);
+    expect([whileAway, await tombstones()]).to.deep.equal([
+      [0, 1],
+      [0, 0],
+    ]);
   });
 });
 
@@ -98,6 +129,16 @@ describe('KeyFloors', () => {
     const floors = new KeyFloors();
     floors.accept('key', [red!, blue!], withFloor);
     expect(floors.accept('key', [blue!], lackingFloor)).to.equal(true);
+  });
+
+  it('rejects the put of each of 100,000 keys that were absent, and of almost no other key', () => {
+    const floors = new KeyFloors();
+    const numbers = Array.from({ length: 100_000 }, (_, number) => number);
+    for (const number of numbers) floors.accept(`absent ${number}`, [], withFloor);
+    const accepted = (prefix: string) =>
+      numbers.filter((number) => floors.accept(`${prefix} ${number}`, [red!], lackingFloor)).length;
+    expect(accepted('absent')).to.equal(0);
+    expect(accepted('other')).to.be.above(99_980);
   });
 
   it('rejects a deleted put even if an accepted one has hidden it in between', () => {

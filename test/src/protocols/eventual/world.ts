@@ -16,12 +16,8 @@ import type {
 import { type Operation, packOperations } from '../../../../machines/eventual/encoding/operations.ts';
 import { eventualProgram } from '../../../../machines/eventual/program.ts';
 import type { EventualSettings } from '../../../../machines/eventual/settings.ts';
-import {
-  mergeSessions,
-  NEW_SESSION,
-  type Session,
-  withPast,
-} from '../../../../machines/eventual/versions/session.ts';
+import { KeyFloors } from '../../../../machines/eventual/versions/key-floors.ts';
+import { mergeSessions, NEW_SESSION, type Session } from '../../../../machines/eventual/versions/session.ts';
 import { ServerWatch } from '../../../../src/protocols/eventual/server-watch.ts';
 import { watchDisk } from '../../../../src/tools/simulation/watch/disk-watch.ts';
 import {
@@ -327,6 +323,7 @@ export class World implements AsyncDisposable {
 export class TestClient {
   readonly name: string;
   readonly #world: World;
+  readonly #floors = new KeyFloors();
   server: number;
   session: Session = NEW_SESSION;
   #attachment: string | undefined;
@@ -409,8 +406,9 @@ export class TestClient {
     const found: ClientAnswer = response;
     if (found.type === 'behind') return 'ERR_DEP';
     if (found.type !== 'values') throw new Error(JSON.stringify(found));
-    this.session = withPast(mergeSessions(this.session, found.session), found.floor);
-    return { value: found.values[0] };
+    this.session = mergeSessions(this.session, found.session);
+    const puts = found.puts[0]!.map(([origin, counter]) => ({ origin, counter }));
+    return this.#floors.accept(key, puts, found) ? { value: found.values[0] } : 'ERR_DEP';
   }
 }
 
