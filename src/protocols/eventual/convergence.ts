@@ -6,7 +6,7 @@ import { WriteSet } from '../../../machines/eventual/versions/write-set.ts';
 import type { StoreValue } from '../../client/eventual/steps.ts';
 import { POLL_MS } from '../../tools/simulation/experiment-defaults.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
-import { checkRoutes } from './invariants/routes-reach-destination.ts';
+import { RoutesReachDestination } from './invariants/routes-reach-destination.ts';
 import type { WatchedServers } from './watched-servers.ts';
 import type { Write } from './write-history.ts';
 
@@ -21,22 +21,14 @@ export class Convergence {
   /** Resolves when all servers reach each other and hold the same writes, and all write logs are empty. */
   async settled(): Promise<void> {
     const { nodes, servers, host } = this.#simulated;
-    let reports: readonly EventualStatus[];
+    const routes = new RoutesReachDestination();
     for (;;) {
-      reports = [...(await servers.observe(nodes)).values()];
+      const reports = [...(await servers.observe(nodes)).values()];
       const haveSettled =
         reports.length === nodes.length && reports.every((report) => hasSettled(report, reports));
-      if (haveSettled && this.#holdTheSame()) break;
+      if (haveSettled && this.#holdTheSame() && routes.areStable(reports, host.clock.now())) return;
       await pause(host.clock, POLL_MS);
     }
-    checkRoutes(
-      new Map(
-        reports.map(({ server, reachable, nextHops }) => [
-          server,
-          new Map(reachable.map((other, index) => [other, nextHops[index]!])),
-        ]),
-      ),
-    );
   }
 
   /** The writes that all servers hold. Valid only after they have converged. */

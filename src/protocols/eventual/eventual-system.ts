@@ -218,7 +218,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     expectOk('session guarantees', result, this.#times);
   }
 
-  #workloadOf(client: EventualClient): StoreWorkload {
+  #workloadOf(client: EventualClient, keys = this.#keys): StoreWorkload {
     const random = this.#random;
     const { history, lost } = this.world.watch;
     return new StoreWorkload({
@@ -227,7 +227,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
       recorder: this.#recorder,
       history,
       pause: (ms) => pause(this.host.clock, ms),
-      keys: this.#keys,
+      keys,
       servers: () => this.nodes,
       hasLostData: (server) => lost.servers.has(server),
       burstMax: random.integer(1, 6),
@@ -274,7 +274,8 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
 
   /**
    * Writes and deletes a key in a new session, and waits until its tombstone is removed. In some runs, another server
-   * misses the delete, and then catches up, sometimes over links with a long delay.
+   * misses the delete, and then catches up, sometimes over links with a long delay. Before that, a session that has read the
+   * key before and after the removal of the tombstone tries to read it on the other server.
    */
   async #checkDeletion(): Promise<void> {
     const { host, nodes } = this;
@@ -286,11 +287,18 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     const absent =
       remaining.length > 0 && random.next() < ABSENCE_SHARE ? pick(random, remaining) : undefined;
     const others = absent === undefined ? [] : nodes.filter((other) => other !== absent);
-    if (absent !== undefined) await this.#convergence.settled();
+    const witness = this.#workloadOf(this.#patientClient('witness', node), [
+      { name: DELETED_KEY, isDeleted: true },
+    ]);
+    if (absent !== undefined) {
+      await this.#convergence.settled();
+      await witness.readAllAt(node);
+    }
     for (const other of others) await host.link(absent!, other, false);
     await client.delete(DELETED_KEY);
     await until(host.clock, () => !this.#convergence.stores(node, DELETED_KEY));
     if (absent === undefined) return;
+    for (const server of [node, absent]) await witness.readAllAt(server);
     // Many small pieces would take too long.
     const mayBeSlow =
       this.options.faults.delay !== undefined && this.options.settings.pieceBytesMax === undefined;

@@ -1,28 +1,41 @@
+import type { EventualStatus } from '../../../../machines/eventual/client-messages.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
-/** The next hop from each server to every other server. */
-export type Routes = ReadonlyMap<number, ReadonlyMap<number, number>>;
+type Routes = Pick<EventualStatus, 'server' | 'reachable' | 'nextHops'>;
 
-/**
- * Checks that the next hops lead from each server to every other server without a loop. This holds once the
- * links have been stable for a while.
- */
-export function checkRoutes(routes: Routes): void {
-  for (const from of routes.keys()) for (const to of routes.keys()) if (from !== to) follow(routes, from, to);
+/** While the news of a changed link spreads, servers route by different maps, so a route may loop for this long. */
+const SPREADING_MS = 500;
+
+/** Checks that the next hops lead from each server to every other server without a loop. */
+export class RoutesReachDestination {
+  #problem: { readonly text: string; readonly sinceMs: number } | undefined;
+
+  /**
+   * Returns whether all routes reach their destinations.
+   * @throws Violation if the same route has been wrong for longer than a change of a link explains.
+   */
+  areStable(servers: readonly Routes[], nowMs: number): boolean {
+    const text = servers
+      .flatMap((from) => servers.flatMap((to) => problemOf(servers, from.server, to.server) ?? []))
+      .sort()[0];
+    if (text === undefined) return true;
+    if (text !== this.#problem?.text) this.#problem = { text, sinceMs: nowMs };
+    if (nowMs - this.#problem.sinceMs > SPREADING_MS)
+      throw new Violation('routes reach their destination', text);
+    return false;
+  }
 }
 
-function follow(routes: Routes, from: number, to: number): void {
+function problemOf(servers: readonly Routes[], from: number, to: number): string | undefined {
   const path = [from];
   for (let at = from; at !== to;) {
-    const next = routes.get(at)?.get(to);
-    if (next === undefined || path.includes(next)) {
-      const problem = next === undefined ? 'has no next hop' : `loops back to ${next}`;
-      throw new Violation(
-        'routes reach their destination',
-        `the route from ${from} to ${to} via ${path.join(', ')} ${problem}`,
-      );
-    }
+    const routes = servers.find(({ server }) => server === at);
+    const next = routes?.nextHops[routes.reachable.indexOf(to)];
+    const route = `the route from ${from} to ${to} via ${path.join(', ')}`;
+    if (next === undefined) return `${route} has no next hop`;
+    if (path.includes(next)) return `${route} loops back to ${next}`;
     path.push(next);
     at = next;
   }
+  return undefined;
 }

@@ -1,6 +1,7 @@
 import { loadServerRecords } from '../../../../../../machines/eventual/replica/records.ts';
 import type { ReplicaContext } from '../../../../../../machines/eventual/replica/replica-context.ts';
 import type { ServerState } from '../../../../../../machines/eventual/replica/server-state.ts';
+import { KeyFloors } from '../../../../../../machines/eventual/versions/key-floors.ts';
 import { compareOrigins } from '../../../../../../machines/eventual/versions/origin.ts';
 import { valueIn } from '../../../../../../machines/eventual/versions/siblings.ts';
 import { StoreSession } from '../../../../../../src/client/eventual/store-session.ts';
@@ -89,6 +90,12 @@ function advanceOnAnyServer(): Disposable {
   return { [Symbol.dispose]: () => void Object.assign(StoreSession.prototype, { advance }) };
 }
 
+function ignoreFloors(): Disposable {
+  const { accept } = KeyFloors.prototype;
+  KeyFloors.prototype.accept = () => true;
+  return { [Symbol.dispose]: () => void Object.assign(KeyFloors.prototype, { accept }) };
+}
+
 export const FIXED_EVENTUAL_BUGS: readonly FixedBug[] = [
   {
     what: 'restarted transfer skips keys: the pieces of two transfers with one number are joined',
@@ -152,6 +159,11 @@ export const FIXED_EVENTUAL_BUGS: readonly FixedBug[] = [
     protocol: 'eventual',
     patch: advanceOnAnyServer,
     tuning: { nodes: 2, faultPhaseMs: 100 },
+  },
+  {
+    what: 'deleted value returns: a session does not depend on removed tombstones',
+    protocol: 'eventual',
+    patch: ignoreFloors,
   },
   {
     what: 'concurrent deletes stay forever: a tombstone with a sibling is never removed',
