@@ -85,6 +85,7 @@ const LAYERS = [
     'shared/ replicated-log/ raft/ raft-members/ paxos/ transactions/ two-phase-commit/ paxos-commit/ eventual/ durable/ index.ts',
   ),
   'src/simulation.ts',
+  'src/mocha.ts',
   'src/build/',
 ];
 
@@ -148,6 +149,16 @@ describe('architecture', () => {
         .map((imported) => `${file} imports ${imported}`);
     });
     expect(upward).to.deep.equal([]);
+  });
+
+  it("has no import of a protocol's roles or messages in the tools", () => {
+    const protocol = /^machines\/(?!shared\/|replication\/)/;
+    const found = [...sourcesOf('src/tools'), ...sourcesOf('src/cli')].flatMap((file) =>
+      importsOf(file)
+        .filter((imported) => protocol.test(imported))
+        .map((imported) => `${file} imports ${imported}`),
+    );
+    expect(found).to.deep.equal([]);
   });
 
   it('has no import between the shard and the executor, which run on different threads', () => {

@@ -3,6 +3,7 @@ import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { highestBallot } from '../paxos/ballot.ts';
 import { answerProbe } from '../paxos/probes.ts';
+import { incarnationOf } from '../shared/transaction-id.ts';
 import { checks } from '../two-phase-commit/client-checks.ts';
 import type {
   Commit,
@@ -13,7 +14,6 @@ import type {
 } from '../two-phase-commit/client-messages.ts';
 import { actions as plain } from '../two-phase-commit/coordinator/clients.ts';
 import { hasUndecided, type Session } from '../two-phase-commit/coordinator/sessions.ts';
-import { incarnationOf } from '../two-phase-commit/transaction-id.ts';
 import type { Arguments, CoordinatorContext } from './coordinator-context.ts';
 import { ballotOfIncarnation, isLaterIncarnation } from './ids.ts';
 import type { Redirect } from './messages.ts';

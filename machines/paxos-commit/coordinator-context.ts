@@ -9,6 +9,7 @@ import { type ElectionContext, newElectionContext } from '../paxos/leader/electi
 import type { ScoutOutcome } from '../paxos/leader/scout.ts';
 import type { Canvass, CanvassReply, Heartbeat, Objection } from '../paxos/messages.ts';
 import type { Batch } from '../replication/sessions/batch.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import type { CoordinatorRequest, ParticipantStatus } from '../two-phase-commit/client-messages.ts';
 import {
   emptyQueues,
@@ -18,7 +19,6 @@ import { SessionTable } from '../two-phase-commit/coordinator/sessions.ts';
 import type { Validation } from '../two-phase-commit/coordinator/validator.ts';
 import { GroupJournal } from '../two-phase-commit/journal.ts';
 import type { CoordinatorMessage } from '../two-phase-commit/messages.ts';
-import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 import type { IdRange } from './ids.ts';
 import type { HandOver, HeartbeatReply, Outranked, Overdue, Reach, Survey } from './messages.ts';
 import type { PaxosCommitSettings } from './settings.ts';

@@ -5,10 +5,10 @@ import type { CommanderInput } from '../paxos/leader/commander.ts';
 import { keyOf } from '../paxos/leader/elections.ts';
 import type { ReservedIds } from '../paxos/leader/scout.ts';
 import { NO_OP } from '../replication/sessions/batch.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import { requestGroups } from '../two-phase-commit/coordinator/coordinator-context.ts';
 import { abortWaiting } from '../two-phase-commit/coordinator/groups.ts';
 import { drawSessionOffset } from '../two-phase-commit/coordinator/sessions.ts';
-import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 import {
   type Arguments,
   type CoordinatorContext,

@@ -1,6 +1,7 @@
 import { type Address, addressOf } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import type { P2a } from '../paxos/messages.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import type {
   DecisionReq,
   DelegatedBallot,
@@ -15,7 +16,6 @@ import type {
   GroupParticipantContext,
   OnlyContext,
 } from '../two-phase-commit/participant/participant-state.ts';
-import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 import { encodeVote } from './vote.ts';
 
 /**

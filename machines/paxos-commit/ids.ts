@@ -1,10 +1,6 @@
 import type { Ballot } from '../paxos/ballot.ts';
 import type { ReservedIds } from '../paxos/leader/scout.ts';
-import {
-  NUMBERS_PER_INCARNATION,
-  type TransactionId,
-  transactionId,
-} from '../two-phase-commit/transaction-id.ts';
+import { NUMBERS_PER_INCARNATION, type TransactionId, transactionId } from '../shared/transaction-id.ts';
 
 /** The number of incarnations that ids can distinguish. */
 export const INCARNATIONS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / NUMBERS_PER_INCARNATION);

@@ -1,7 +1,7 @@
 import { PRIVATE_STATE } from '../../actors/support/private-state.ts';
 import type { Ballot, Slot } from '../paxos/ballot.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import { type CoordinatedGroup, OpenGroups } from '../two-phase-commit/coordinator/open-groups.ts';
-import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 import type { IdRange } from './ids.ts';
 import type { PaxosCommitSettings } from './settings.ts';
 import { voteBytesMax } from './vote.ts';

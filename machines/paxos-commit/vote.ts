@@ -3,9 +3,9 @@ import { isBinary } from '../../actors/encoding/plain-data.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import type { Slot } from '../paxos/ballot.ts';
 import type { Batch } from '../replication/sessions/batch.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import type { CoordinatedGroup } from '../two-phase-commit/coordinator/open-groups.ts';
 import type { Refusals } from '../two-phase-commit/messages.ts';
-import type { TransactionId } from '../two-phase-commit/transaction-id.ts';
 
 /**
  * The value of a consensus instance. It holds one participant's vote on a group, and everything that another

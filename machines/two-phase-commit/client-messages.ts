@@ -1,6 +1,6 @@
 import type { Probe } from '../paxos/probes.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import type { Value, Write } from './transaction.ts';
-import type { TransactionId } from './transaction-id.ts';
 
 // Messages between clients (or administrators) and the nodes of a two-phase commit cluster.
 //

@@ -4,8 +4,8 @@ import type { JournalKey, JournalView, JournalWrite } from '../../actors/storage
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import { PRIVATE_STATE } from '../../actors/support/private-state.ts';
 import { isNonNegativeInteger } from '../shared/integers.ts';
+import { formatId, type TransactionId } from '../shared/transaction-id.ts';
 import type { RecordKind } from './client-messages.ts';
-import { formatId, type TransactionId } from './transaction-id.ts';
 
 /** A journal record for one group. */
 export interface JournalRecord {

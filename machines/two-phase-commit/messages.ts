@@ -1,9 +1,9 @@
 import type { Address } from '../../actors/core/address.ts';
 import type { Ballot, Slot } from '../paxos/ballot.ts';
 import type { WriteStore } from '../replication/replica-messages.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import type { AbortReason } from './client-messages.ts';
 import type { Value } from './transaction.ts';
-import type { TransactionId } from './transaction-id.ts';
 
 // Messages between the coordinator and the participants. The protocol runs on groups of transactions. A group
 // has the id of its first transaction, and each transaction in it is voted on and decided separately. `mark`

@@ -1,6 +1,6 @@
+import type { TransactionId } from '../shared/transaction-id.ts';
 import type { AbortGroup, CommitGroup, End } from './messages.ts';
 import type { Presume } from './settings.ts';
-import type { TransactionId } from './transaction-id.ts';
 
 /**
  * The decision on a group. If the group commits, `refused` lists the indexes of the transactions that still

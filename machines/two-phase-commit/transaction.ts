@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { isBinary, isWellFormedString } from '../../actors/encoding/plain-data.ts';
+import type { TransactionId } from '../shared/transaction-id.ts';
 import { BadTransactionError } from './errors.ts';
-import type { TransactionId } from './transaction-id.ts';
 
 /** A value in the store: a string or binary data. */
 export type Value = string | Uint8Array;

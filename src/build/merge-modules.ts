@@ -57,7 +57,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
 const TOOLS: Readonly<Record<string, readonly string[]>> = {
   simulation: ['src/simulation'],
   http: ['src/durable/web/handler/index'],
-  mocha: ['src/tools/mocha/index'],
+  mocha: ['src/mocha'],
   run: ['src/cli/commands/run-command'],
   serve: ['src/cli/commands/serve-command'],
   actors: ['src/cli/commands/actors-command'],

@@ -1,12 +1,12 @@
 import type { Address, Received } from '../../../actors/core/address.ts';
 import { type DoneEvent, type Effect, send } from '../../../actors/core/effects.ts';
 import type { Random } from '../../../actors/core/world.ts';
+import type { TransactionId } from '../../shared/transaction-id.ts';
 import type { CoordinatorRequest } from '../client-messages.ts';
 import type { GroupJournal } from '../journal.ts';
 import { LockTable } from '../locks.ts';
 import type { AskToJoin, BeginGroups, CoordinatorMessage } from '../messages.ts';
 import type { TwoPhaseCommitSettings } from '../settings.ts';
-import type { TransactionId } from '../transaction-id.ts';
 import type { Learner, OpenGroups } from './open-groups.ts';
 import type { RequestedTransaction, SessionTable } from './sessions.ts';
 import type { Validation } from './validator.ts';

@@ -3,10 +3,10 @@ import { type Effect, persist } from '../../../actors/core/effects.ts';
 import type { Random } from '../../../actors/core/world.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
+import { incarnationOf, transactionId } from '../../shared/transaction-id.ts';
 import { checks } from '../client-checks.ts';
 import type { GroupJournal } from '../journal.ts';
 import type { TwoPhaseCommitSettings } from '../settings.ts';
-import { incarnationOf, transactionId } from '../transaction-id.ts';
 import * as clients from './clients.ts';
 import {
   type CoordinatorContext,

@@ -1,12 +1,12 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send, spawn } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
+import { transactionId } from '../../shared/transaction-id.ts';
 import type { Outcome } from '../client-messages.ts';
 import type { Asked, End } from '../messages.ts';
 import { type Decision, decisionMessage, presumed } from '../presumption.ts';
 import type { Group } from '../transaction.ts';
 import { packGroup } from '../transaction-bytes.ts';
-import { transactionId } from '../transaction-id.ts';
 import {
   type Arguments,
   type CoordinatorContext,

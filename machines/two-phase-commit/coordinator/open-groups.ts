@@ -1,9 +1,9 @@
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
+import type { TransactionId } from '../../shared/transaction-id.ts';
 import type { AbortReason, OpenGroup } from '../client-messages.ts';
 import type { Decision } from '../presumption.ts';
 import type { TwoPhaseCommitSettings } from '../settings.ts';
 import type { Group } from '../transaction.ts';
-import type { TransactionId } from '../transaction-id.ts';
 import type { RequestedTransaction } from './sessions.ts';
 
 /** The votes on a group. Mutated in place. */

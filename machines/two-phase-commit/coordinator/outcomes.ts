@@ -1,8 +1,8 @@
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { NO_VERSION, type TransactionId } from '../../shared/transaction-id.ts';
 import type { AbortReason, Outcome, Outcomes } from '../client-messages.ts';
 import type { Refusals } from '../messages.ts';
 import { ABORTED, type Decision } from '../presumption.ts';
-import { NO_VERSION, type TransactionId } from '../transaction-id.ts';
 import type { CoordinatedGroup, Votes } from './open-groups.ts';
 import type { RequestedTransaction, Session } from './sessions.ts';
 

@@ -1,11 +1,11 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { FROM_A_COPY, SynodError } from '../../../actors/support/errors.ts';
+import type { TransactionId } from '../../shared/transaction-id.ts';
 import type { GroupJournal } from '../journal.ts';
 import type { Decision } from '../presumption.ts';
 import { PRESUMPTIONS, type Presume } from '../settings.ts';
 import type { Group } from '../transaction.ts';
-import type { TransactionId } from '../transaction-id.ts';
 
 const INCARNATION: JournalKey = ['life'];
 const FOLLOWERS: JournalKey = ['followers'];

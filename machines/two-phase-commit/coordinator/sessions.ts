@@ -1,9 +1,9 @@
 import type { Address } from '../../../actors/core/address.ts';
 import type { Random } from '../../../actors/core/world.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
+import { NUMBERS_PER_INCARNATION, transactionId } from '../../shared/transaction-id.ts';
 import type { Outcome } from '../client-messages.ts';
 import type { LockOwner } from '../locks.ts';
-import { NUMBERS_PER_INCARNATION, transactionId } from '../transaction-id.ts';
 
 /** Tracks a client's transactions that are in flight, and the outcomes that the client may request again. */
 export interface Session {

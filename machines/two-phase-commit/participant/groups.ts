@@ -1,12 +1,12 @@
 import { type Address, addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send, spawn } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
+import { formatId, type TransactionId } from '../../shared/transaction-id.ts';
 import { type GroupJournal, type JournalRecord, recordOf } from '../journal.ts';
 import { keysOfAll } from '../locks.ts';
 import type { Ack, GroupParticipantMessage, Refusals, Uncertain, VoteNo } from '../messages.ts';
 import { ABORTED, type Decision, decisionMessage, isAcknowledged, presumed } from '../presumption.ts';
 import { unpackGroup } from '../transaction-bytes.ts';
-import { formatId, type TransactionId } from '../transaction-id.ts';
 import type { Arguments, ParticipantContext } from './participant-context.ts';
 import type { GroupParticipantInput, VotedGroup } from './participant-state.ts';
 

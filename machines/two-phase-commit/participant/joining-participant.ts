@@ -9,9 +9,9 @@ import {
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import type { Statechart } from '../../shared/statechart.ts';
+import type { TransactionId } from '../../shared/transaction-id.ts';
 import type { Ack, AskToJoin, Fetch, Joined, JoiningMessage, Learning, Taught } from '../messages.ts';
 import { unpackGroup } from '../transaction-bytes.ts';
-import type { TransactionId } from '../transaction-id.ts';
 import { membershipRecord } from './membership-record.ts';
 import type { ParticipantState } from './participant-state.ts';
 

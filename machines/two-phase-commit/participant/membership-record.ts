@@ -2,7 +2,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import type { Memory } from '../../../actors/storage/memory.ts';
 import { FROM_A_COPY, SynodError } from '../../../actors/support/errors.ts';
-import type { TransactionId } from '../transaction-id.ts';
+import type { TransactionId } from '../../shared/transaction-id.ts';
 
 const MEMBERSHIP: JournalKey = ['membership'];
 

@@ -1,10 +1,10 @@
 import type { Address, Received } from '../../../actors/core/address.ts';
 import type { DoneEvent, PersistedEvent } from '../../../actors/core/effects.ts';
+import type { TransactionId } from '../../shared/transaction-id.ts';
 import type { ParticipantRequest } from '../client-messages.ts';
 import type { ParticipantMessage, Refusals } from '../messages.ts';
 import type { Decision } from '../presumption.ts';
 import type { Transaction } from '../transaction.ts';
-import type { TransactionId } from '../transaction-id.ts';
 import type {
   GroupParticipantOutcome,
   KeyHolder,

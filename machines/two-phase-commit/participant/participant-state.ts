@@ -1,12 +1,12 @@
 import type { Address, Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import type { TransactionId } from '../../shared/transaction-id.ts';
 import type { GroupJournal } from '../journal.ts';
 import { type LockOwner, LockTable } from '../locks.ts';
 import type { DelegatedBallot, Granted, GroupParticipantMessage, Refusals } from '../messages.ts';
 import type { Decision } from '../presumption.ts';
 import type { TwoPhaseCommitSettings } from '../settings.ts';
 import type { Group, Transaction } from '../transaction.ts';
-import type { TransactionId } from '../transaction-id.ts';
 import type { Membership } from './membership-record.ts';
 import type { VersionedStore } from './versioned-store.ts';
 

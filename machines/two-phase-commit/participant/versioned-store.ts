@@ -5,11 +5,11 @@ import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
 import { ApplicationStore } from '../../replication/application/application-store.ts';
 import { dataPrefix } from '../../replication/state-records.ts';
 import { isSameValue } from '../../shared/same-value.ts';
+import { NO_VERSION, type TransactionId } from '../../shared/transaction-id.ts';
 import { WritePace } from '../../shared/write-pace.ts';
 import type { AbortReason } from '../client-messages.ts';
 import type { Decision } from '../presumption.ts';
 import { type Transaction, type Value, valueChecksum } from '../transaction.ts';
-import { NO_VERSION, type TransactionId } from '../transaction-id.ts';
 
 /** The value of a key, with its version. */
 export type Entry = readonly [version: TransactionId, value: Value];

@@ -1,10 +1,10 @@
 import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import { checkOptions } from '../../../actors/support/options.ts';
 import { isSameValue } from '../../../machines/shared/same-value.ts';
+import type { TransactionId } from '../../../machines/shared/transaction-id.ts';
 import type { AbortReason } from '../../../machines/two-phase-commit/client-messages.ts';
 import { type Value, valueChecksum } from '../../../machines/two-phase-commit/transaction.ts';
 import { encodeTransaction } from '../../../machines/two-phase-commit/transaction-bytes.ts';
-import type { TransactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import { UnknownTransactionError } from '../../errors.ts';
 import { WAIT_OPTIONS } from '../client-options.ts';
 import { keyProblemOf, valueProblemOf } from '../limits.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../actors/core/world.ts';
+import type { TransactionId } from '../../../machines/shared/transaction-id.ts';
 import type { Transaction } from '../../../machines/two-phase-commit/transaction.ts';
-import type { TransactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import { checkSerializability } from '../../tools/checks/index.ts';
 import { expectOk } from '../../tools/simulation/violation.ts';
 import { ClientHistory } from '../replicated-log/client-history.ts';

@@ -2,13 +2,13 @@ import { nodeOf } from '../../../actors/core/address.ts';
 import { unpack } from '../../../actors/encoding/codec.ts';
 import type { SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
 import type { JournalKey, JournalView } from '../../../actors/storage/journal.ts';
+import type { TransactionId } from '../../../machines/shared/transaction-id.ts';
 import type { RecordKind } from '../../../machines/two-phase-commit/client-messages.ts';
 import type { JournalRecord } from '../../../machines/two-phase-commit/journal.ts';
 import {
   type Entry,
   VersionedStore,
 } from '../../../machines/two-phase-commit/participant/versioned-store.ts';
-import type { TransactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import { type DiskListener, nodeOfDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import { watchActions } from '../../tools/simulation/watch/instrumented-program.ts';
 import type { OpenTwoPhaseCommit } from '../shared/instruments.ts';

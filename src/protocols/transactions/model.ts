@@ -1,5 +1,6 @@
 import { addressOf, type Envelope } from '../../../actors/core/address.ts';
 import type { NodeState } from '../../../actors/core/node.ts';
+import { NO_VERSION, type TransactionId } from '../../../machines/shared/transaction-id.ts';
 import type {
   Commit,
   Open,
@@ -11,7 +12,6 @@ import type {
 import type { CoordinatorContext } from '../../../machines/two-phase-commit/coordinator/coordinator-context.ts';
 import type { ParticipantContext } from '../../../machines/two-phase-commit/participant/participant-context.ts';
 import { encodeTransaction } from '../../../machines/two-phase-commit/transaction-bytes.ts';
-import { NO_VERSION, type TransactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import type { Action } from '../../tools/checks/linearizability/sequential-models.ts';
 import type { Judge } from '../../tools/model-checker/facts.ts';
 import {

@@ -1,5 +1,5 @@
-import { SERVER_ID_LIMIT } from '../../../machines/eventual/versions/origin.ts';
 import type { EventualClient } from '../../client/eventual/eventual-client.ts';
+import { SERVER_ID_LIMIT } from '../../client/eventual/limits.ts';
 import type { StoreValue } from '../../client/eventual/steps.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { type Commands, command, wholeNumber } from '../scenario/command.ts';

@@ -7,17 +7,17 @@ import {
 } from '../../../actors/hosts/simulated/index.ts';
 import { WORLD_RULES } from '../../../actors/hosts/simulated/simulated-host-options.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
-import type { EventualSettings } from '../../../machines/eventual/settings.ts';
 import type { Application } from '../../../machines/replication/application/application.ts';
-import type { TwoPhaseCommitSettings } from '../../../machines/two-phase-commit/settings.ts';
 import { builtInClusterOf } from '../../cluster/any-cluster.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { checkClusterOptions } from '../../cluster/cluster-options.ts';
 import { nodeNames, planOf } from '../../cluster/cluster-plan.ts';
+import type { CreateEventualClusterOptions } from '../../cluster/create-cluster.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroupOptions } from '../../cluster/node-group.ts';
 import type { ProtocolName, ProtocolSettings } from '../../cluster/protocols.ts';
-import type { CoordinatorKind, TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
+import type { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
+import type { CreateTransactionClusterOptions } from '../../cluster/transactions/transaction-options.ts';
 
 /** Options for the simulated world in which a cluster runs. */
 export interface SimulatedWorldOptions extends NodeGroupOptions {
@@ -60,22 +60,14 @@ export interface SimulatedClusterOptions<Name extends ProtocolName = ProtocolNam
 }
 
 /** Options for a simulated two-phase commit cluster. */
-export interface SimulatedTransactionClusterOptions extends SimulatedWorldOptions {
-  readonly protocol: '2pc';
-  /** The number of nodes, including the leader, which is node 0. */
-  readonly nodes: number;
-  /** With `single`, node 0 decides all transactions. With `replicated`, the current leader decides. */
-  readonly coordinator?: CoordinatorKind;
-  readonly settings?: Partial<TwoPhaseCommitSettings>;
-}
+export interface SimulatedTransactionClusterOptions
+  extends SimulatedWorldOptions,
+    Pick<CreateTransactionClusterOptions, 'protocol' | 'nodes' | 'coordinator' | 'settings'> {}
 
 /** Options for a simulated cluster of the eventually consistent store. */
-export interface SimulatedEventualClusterOptions extends SimulatedWorldOptions {
-  readonly protocol: 'eventual';
-  /** The number of initial servers, which are numbered from 0, or an array of their ids. */
-  readonly nodes: number | readonly number[];
-  readonly settings?: Partial<EventualSettings>;
-}
+export interface SimulatedEventualClusterOptions
+  extends SimulatedWorldOptions,
+    Pick<CreateEventualClusterOptions, 'protocol' | 'nodes' | 'settings'> {}
 
 /**
  * A cluster and its simulated world. The cluster makes progress only during the world's `run`, `runUntil` and

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Effect } from '../../../actors/core/effects.ts';
 import type { CommanderInput } from '../../../machines/paxos/leader/commander.ts';
 import { INCARNATIONS_MAX, incarnationOfBallot, nextIds } from '../../../machines/paxos-commit/ids.ts';
-import { NUMBERS_PER_INCARNATION, transactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
+import { NUMBERS_PER_INCARNATION, transactionId } from '../../../machines/shared/transaction-id.ts';
 import { spawned } from '../role-driver.ts';
 import { CoordinatorDriver } from './coordinator-driver.ts';
 

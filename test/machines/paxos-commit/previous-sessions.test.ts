@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { INCARNATIONS_MAX, incarnationOfBallot } from '../../../machines/paxos-commit/ids.ts';
+import { transactionId } from '../../../machines/shared/transaction-id.ts';
 import { encodeTransaction } from '../../../machines/two-phase-commit/transaction-bytes.ts';
-import { transactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import { CLIENT, CoordinatorDriver, outcomesIn } from './coordinator-driver.ts';
 
 describe('a Paxos Commit leader with sessions from an earlier leadership', () => {

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { unpack } from '../../../actors/encoding/codec.ts';
+import { formatId, incarnationOf, transactionId } from '../../../machines/shared/transaction-id.ts';
 import { BadTransactionError } from '../../../machines/two-phase-commit/errors.ts';
 import {
   KEY_BYTES_MAX,
@@ -14,7 +15,6 @@ import {
   transactionBytes,
   unpackGroup,
 } from '../../../machines/two-phase-commit/transaction-bytes.ts';
-import { formatId, incarnationOf, transactionId } from '../../../machines/two-phase-commit/transaction-id.ts';
 import fc from '../../fast-check.ts';
 import { encoded, transaction } from './values.ts';
 

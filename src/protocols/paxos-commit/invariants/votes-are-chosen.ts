@@ -1,8 +1,8 @@
 import type { Ballot, Slot } from '../../../../machines/paxos/ballot.ts';
 import { decodeVote, type Vote } from '../../../../machines/paxos-commit/vote.ts';
 import { type Batch, majorityOf } from '../../../../machines/replication/sessions/batch.ts';
+import { formatId, type TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { JournalRecord } from '../../../../machines/two-phase-commit/journal.ts';
-import { formatId, type TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import { nodeOfDisk } from '../../../tools/simulation/watch/disk-watch.ts';
 import type { AcceptorDiskListener } from '../../paxos/acceptor-disks.ts';

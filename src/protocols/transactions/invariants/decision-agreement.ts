@@ -1,6 +1,6 @@
+import { formatId, type TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { JournalRecord } from '../../../../machines/two-phase-commit/journal.ts';
 import type { Decision } from '../../../../machines/two-phase-commit/presumption.ts';
-import { formatId, type TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import type { GroupDiskListener } from '../group-disks.ts';
 

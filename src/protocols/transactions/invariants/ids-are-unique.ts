@@ -1,8 +1,8 @@
 import type { Address } from '../../../../actors/core/address.ts';
 import { checksumOf } from '../../../../actors/hosts/simulated/seed.ts';
+import { formatId, type TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { Opened } from '../../../../machines/two-phase-commit/client-messages.ts';
 import type { JournalRecord } from '../../../../machines/two-phase-commit/journal.ts';
-import { formatId, type TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import type { GroupDiskListener } from '../group-disks.ts';
 

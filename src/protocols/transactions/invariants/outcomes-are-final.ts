@@ -1,8 +1,8 @@
+import { formatId, type TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { JournalRecord } from '../../../../machines/two-phase-commit/journal.ts';
 import type { Decision } from '../../../../machines/two-phase-commit/presumption.ts';
 import type { Transaction } from '../../../../machines/two-phase-commit/transaction.ts';
 import { unpackGroup } from '../../../../machines/two-phase-commit/transaction-bytes.ts';
-import { formatId, type TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import type { GroupDiskListener } from '../group-disks.ts';
 

@@ -1,7 +1,7 @@
+import { formatId, type TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { JournalRecord } from '../../../../machines/two-phase-commit/journal.ts';
 import { keysOfAll } from '../../../../machines/two-phase-commit/locks.ts';
 import { unpackGroup } from '../../../../machines/two-phase-commit/transaction-bytes.ts';
-import { formatId, type TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import { nodeOfDisk } from '../../../tools/simulation/watch/disk-watch.ts';
 import type { GroupDiskListener } from '../group-disks.ts';

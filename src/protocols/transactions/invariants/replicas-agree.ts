@@ -1,6 +1,6 @@
+import { formatId, type TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { Decision } from '../../../../machines/two-phase-commit/presumption.ts';
 import type { Transaction, Value } from '../../../../machines/two-phase-commit/transaction.ts';
-import { formatId, type TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 /** A transaction id always refers to the same transaction on all followers. */

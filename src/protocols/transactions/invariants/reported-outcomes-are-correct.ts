@@ -1,5 +1,5 @@
+import type { TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { Transaction } from '../../../../machines/two-phase-commit/transaction.ts';
-import type { TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 /**

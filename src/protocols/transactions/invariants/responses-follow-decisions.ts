@@ -1,5 +1,5 @@
+import { formatId, type TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { JournalRecord } from '../../../../machines/two-phase-commit/journal.ts';
-import { formatId, type TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import type { GroupDiskListener } from '../group-disks.ts';
 

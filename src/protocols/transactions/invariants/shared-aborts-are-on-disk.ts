@@ -1,7 +1,7 @@
 import { nodeOf, type Received, roleOf } from '../../../../actors/core/address.ts';
+import { formatId } from '../../../../machines/shared/transaction-id.ts';
 import type { JournalRecord } from '../../../../machines/two-phase-commit/journal.ts';
 import type { AbortGroup } from '../../../../machines/two-phase-commit/messages.ts';
-import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import { nodeOfDisk } from '../../../tools/simulation/watch/disk-watch.ts';
 import type { GroupDiskListener } from '../group-disks.ts';

@@ -1,5 +1,5 @@
 import { batch, computed, signal } from '@preact/signals';
-import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
+import { formatId } from '../../../../machines/shared/transaction-id.ts';
 import type { Introduction, PageOrder, ServerEvent } from '../messages.ts';
 import { statePathsOf } from './chart/taken-transitions.ts';
 import { listen, sendOrder } from './connection.ts';

@@ -1,4 +1,4 @@
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../../machines/eventual/encoding/operations.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../client/eventual/limits.ts';
 import { bounded, command } from '../command.ts';
 import { directionCommands, faultCommands } from '../fault-commands.ts';
 import type { Grammar } from '../grammar.ts';

@@ -1,4 +1,4 @@
-import { SERVER_ID_LIMIT } from '../../../../machines/eventual/versions/origin.ts';
+import { SERVER_ID_LIMIT } from '../../../client/eventual/limits.ts';
 import { type Argument, parseWholeNumber, present } from '../command.ts';
 import { LineError } from '../errors.ts';
 import type { LineReader } from '../line-reader.ts';

@@ -1,6 +1,4 @@
-import type { RecordLine } from '../../../../machines/two-phase-commit/client-messages.ts';
-import type { Value } from '../../../../machines/two-phase-commit/transaction.ts';
-import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
+import { formatId } from '../../../../machines/shared/transaction-id.ts';
 import { AbortedError } from '../../../client/transactions/aborted-error.ts';
 import type { Transaction, TransactionOutcome } from '../../../client/transactions/transaction.ts';
 import type { TransactionClient } from '../../../client/transactions/transaction-client.ts';
@@ -11,6 +9,9 @@ import type { Placement } from '../open-cluster.ts';
 import { sleepIn, waitAtMost } from '../script-clock.ts';
 import { ScriptFaults } from '../script-faults.ts';
 import { type Unreachable, unreachable } from '../shared-commands.ts';
+
+type Value = NonNullable<Awaited<ReturnType<TransactionClient['get']>>>;
+type RecordLine = NonNullable<Awaited<ReturnType<TransactionCluster['journal']>>>[number];
 
 /** How long a read waits before the script checks whether any follower can serve it. */
 const UNANSWERED_MS = 50;

@@ -3,6 +3,7 @@ import type { Effect } from '../../../../actors/core/effects.ts';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { unpack } from '../../../../actors/encoding/codec.ts';
 import { MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
+import { NUMBERS_PER_INCARNATION, transactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { Commit, Outcome } from '../../../../machines/two-phase-commit/client-messages.ts';
 import { coordinator } from '../../../../machines/two-phase-commit/coordinator/coordinator.ts';
 import type { GroupCoordinatorInput } from '../../../../machines/two-phase-commit/coordinator/group-coordinator.ts';
@@ -10,10 +11,6 @@ import type { CoordinatedGroup } from '../../../../machines/two-phase-commit/coo
 import type { ValidatorInput } from '../../../../machines/two-phase-commit/coordinator/validator.ts';
 import { GroupJournal, type JournalRecord, recordOf } from '../../../../machines/two-phase-commit/journal.ts';
 import type { TwoPhaseCommitSettings } from '../../../../machines/two-phase-commit/settings.ts';
-import {
-  NUMBERS_PER_INCARNATION,
-  transactionId,
-} from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { persisted, RoleDriver, sent, spawned } from '../../role-driver.ts';
 import { encoded, records, sentMessages, settingsWith } from '../values.ts';
 

@@ -1,4 +1,4 @@
-import { formatId } from '../../../../../machines/two-phase-commit/transaction-id.ts';
+import { formatId } from '../../../../../machines/shared/transaction-id.ts';
 import { introduction, timeline } from '../state.ts';
 import type { StateChange } from '../timeline/timeline.ts';
 import {

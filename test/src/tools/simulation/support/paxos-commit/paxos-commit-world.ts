@@ -11,12 +11,12 @@ import {
   type PaxosCommitOptions,
   paxosCommitProgram,
 } from '../../../../../../machines/paxos-commit/program.ts';
+import type { TransactionId } from '../../../../../../machines/shared/transaction-id.ts';
 import type {
   Outcome,
   ParticipantStatus,
 } from '../../../../../../machines/two-phase-commit/client-messages.ts';
 import type { Transaction } from '../../../../../../machines/two-phase-commit/transaction.ts';
-import type { TransactionId } from '../../../../../../machines/two-phase-commit/transaction-id.ts';
 import { LatestSlot } from '../../../../../../src/client/transactions/commit-session.ts';
 import { AcceptorDisks } from '../../../../../../src/protocols/paxos/acceptor-disks.ts';
 import { VotesAreChosen } from '../../../../../../src/protocols/paxos-commit/invariants/votes-are-chosen.ts';

@@ -1,6 +1,6 @@
+import { type TransactionId, transactionId } from '../../../../machines/shared/transaction-id.ts';
 import type { Transaction } from '../../../../machines/two-phase-commit/transaction.ts';
 import { encodeTransaction, packGroup } from '../../../../machines/two-phase-commit/transaction-bytes.ts';
-import { type TransactionId, transactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Double, type DoubleDependencies, type HeardMessage } from './double.ts';
 
 /** A group of transactions that a {@link ScriptedLeader} drives through the protocol. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { stageWithFollowers, stageWithLeader } from 'synod/mocha';
-import { transactionsOf } from '../../../../src/tools/mocha/doubles/scripted-follower.ts';
-import type { FollowerStage } from '../../../../src/tools/mocha/doubles/stage.ts';
+import { transactionsOf } from '../../../../src/protocols/two-phase-commit/doubles/scripted-follower.ts';
+import type { FollowerStage } from '../../../../src/protocols/two-phase-commit/doubles/stage.ts';
 import { orAborted } from '../../../errors.ts';
 import { isLong } from '../../../long.ts';
 

@@ -1,9 +1,9 @@
 import { addressOf } from '../../../../actors/core/address.ts';
+import type { TransactionId } from '../../../../machines/shared/transaction-id.ts';
 import { COORDINATOR } from '../../../../machines/two-phase-commit/client-messages.ts';
 import type { Refusals } from '../../../../machines/two-phase-commit/messages.ts';
 import type { Transaction } from '../../../../machines/two-phase-commit/transaction.ts';
 import { unpackGroup } from '../../../../machines/two-phase-commit/transaction-bytes.ts';
-import type { TransactionId } from '../../../../machines/two-phase-commit/transaction-id.ts';
 import { Double, type HeardMessage } from './double.ts';
 
 /**

@@ -1,9 +1,3 @@
-/**
- * Runs scenario scripts as Mocha tests, and provides test doubles for two-phase commit leaders and followers.
- *
- * @module
- */
-
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, it, type Suite } from 'mocha';
@@ -14,18 +8,6 @@ import { checkOptions, optionsOf } from '../../../actors/support/options.ts';
 import { TESTBED_RULES, type TestbedOptions, testbedOf } from '../../cluster/testbed/testbed.ts';
 import { drawComparison } from '../scenario/compare.ts';
 import { runPair, scenariosOf } from '../scenario/folder.ts';
-
-export type { TestbedOptions } from '../../cluster/testbed/testbed.ts';
-export type { HeardMessage } from './doubles/double.ts';
-export type { ScriptedFollower } from './doubles/scripted-follower.ts';
-export type { ScriptedGroup, ScriptedLeader } from './doubles/scripted-leader.ts';
-export {
-  type FollowerStage,
-  type LeaderStage,
-  type StageOptions,
-  stageWithFollowers,
-  stageWithLeader,
-} from './doubles/stage.ts';
 
 /** The default time limit of a scenario. */
 const SCENARIO_TIMEOUT_MS = 60_000;
