@@ -319,14 +319,18 @@ export class StoreSession implements GatewayUser, Sender {
   #noteValues(response: Values, reads: readonly ReadStep[], server: string): void {
     const { values, puts, session } = response;
     this.#pendingRead = undefined;
-    for (const [index, value] of values.entries()) {
-      const { key, call } = reads[index]!;
+    const refused = reads.slice(0, values.length).filter(({ key }, index) => {
       const dots = puts[index]!.map(([origin, counter]) => ({ origin, counter }));
+      return !this.#floors.accept(key, dots, response);
+    });
+    for (const { call } of refused) call.reject(new DependencyError('a get', server));
+    // The response's session also covers the refused values, so the other keys are then read again.
+    if (refused.length === 0) {
       // The cast is safe because clients can only store values of this type.
-      if (this.#floors.accept(key, dots, response)) call.resolve(value as StoreValue | undefined);
-      else call.reject(new DependencyError('a get', server));
+      for (const [index, value] of values.entries())
+        reads[index]!.call.resolve(value as StoreValue | undefined);
+      this.#session = mergeSessions(this.#session, session);
     }
-    this.#session = mergeSessions(this.#session, session);
     const rest = reads.filter(({ call }) => !call.isSettled);
     if (this.#server !== undefined) this.#read(this.#server, rest);
     this.#resume();

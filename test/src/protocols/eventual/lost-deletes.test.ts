@@ -54,6 +54,26 @@ describe('a session that has found a key absent after its server removed a tombs
     expect(await run(reader.get('deleted'))).to.equal(undefined);
   });
 
+  it('does not depend on a put that it was refused', async () => {
+    const { cluster, world } = createSimulatedCluster({ protocol: 'eventual', nodes: 3, seed: 1 });
+    await using _ = cluster;
+    const run = <Result>(promise: Promise<Result>) => world.runWhile(promise, LIMIT_MS);
+    await run(cluster.start());
+    await run(cluster.stabilize());
+    const [writer, reader] = await run(Promise.all([0, 0].map((node) => cluster.client({ node }))));
+    for (const node of [0, 1]) await run(cluster.disconnect(2, node));
+    await run(writer!.put('key', 'old'));
+    await run(cluster.stabilize());
+    await run(cluster.disconnect(0, 1));
+    await run(writer!.delete('key'));
+    await world.run(5000);
+    expect(await run(reader!.get('key'))).to.equal(undefined);
+    await run(reader!.moveTo(1));
+    expect(await run(codeOf(reader!.get('key')))).to.equal('SYNOD_DEPENDENCY');
+    await run(reader!.moveTo(2));
+    expect(await run(reader!.get('other'))).to.equal(undefined);
+  });
+
   it('writes a value that wins over the deleted one on a server that gets that value later', async () => {
     const { cluster, world } = createSimulatedCluster({ protocol: 'eventual', nodes: 3, seed: 1 });
     await using _ = cluster;
@@ -139,6 +159,27 @@ describe('KeyFloors', () => {
       numbers.filter((number) => floors.accept(`${prefix} ${number}`, [red!], lackingFloor)).length;
     expect(accepted('absent')).to.equal(0);
     expect(accepted('other')).to.be.above(99_980);
+  });
+
+  it('accepts the puts that follow a lost delete, however many keys the session reads', () => {
+    const floors = new KeyFloors();
+    floors.accept('absent', [], withFloor);
+    const keys = Array.from({ length: 5 * KEY_FLOORS_MIN }, (_, number) => `key ${number}`);
+    const put = { origin: 4, counter: 1 };
+    const afterLoss = { applied: [...applied, 4, 2], floor: [4, 2] };
+    for (const _ of [1, 2, 3])
+      expect(keys.filter((key) => !floors.accept(key, [put], afterLoss))).to.deep.equal([]);
+    expect(floors.accept('absent', [deleted!], afterLoss)).to.equal(false);
+    expect(floors.accept('absent', [put], afterLoss)).to.equal(true);
+  });
+
+  it('rejects the puts of every earlier read, even if the servers of those reads had unrelated floors', () => {
+    const floors = new KeyFloors();
+    const origins = Array.from({ length: 20 }, (_, origin) => origin);
+    for (const origin of origins) floors.accept('key', [], { applied: [origin, 2], floor: [origin, 2] });
+    const isAccepted = (origin: number) =>
+      floors.accept('key', [{ origin, counter: 1 }], { applied: [origin, 1], floor: [] });
+    expect(origins.filter(isAccepted)).to.deep.equal([]);
   });
 
   it('rejects a deleted put even if an accepted one has hidden it in between', () => {
