@@ -281,8 +281,12 @@ export class NodeNetwork {
     const hasChanged = status !== this.#status;
     this.#status = status;
     this.#reason = reason;
-    // Peers learn the new status from the next handshake.
-    if (hasChanged) for (const { dialer } of this.#peers.values()) dialer.retryNow();
+    if (hasChanged) this.#announceStanding();
+  }
+
+  /** Peers that are not connected learn a new standing from the next handshake. */
+  #announceStanding(): void {
+    for (const { dialer } of this.#peers.values()) dialer.retryNow();
   }
 
   #updateMembers(removalDelayMs: number): void {
@@ -377,7 +381,9 @@ export class NodeNetwork {
       peer.isStranger = isEstablished(name, standing) && !this.member.trusts(standing);
     }
     if (isEstablished(name, standing)) this.#quietSinceMs = this.#world.clock.now();
+    const { doubtsFolder } = this.member;
     this.member.noteStanding(name, standing);
+    if (doubtsFolder && !this.member.doubtsFolder) this.#announceStanding();
     if (!this.member.trusts(standing)) return;
     // A new node's settings may list only some of the other nodes. It also loses the addresses that it has noted before
     // its admission, so a known peer may lack one.

@@ -75,7 +75,10 @@ export const program: LoadProgram = (context, options) => {
           isLearning,
         } satisfies ReplicaInput,
       },
-      { role: 'router', input: { server, settings, members } satisfies RouterInput },
+      {
+        role: 'router',
+        input: { server, settings, members, isWitness: starts !== undefined } satisfies RouterInput,
+      },
     ],
   };
 };

@@ -99,10 +99,16 @@ export class LocalMember {
     return this.#witnesses.every((peer) => this.#confirming.has(peer) && !this.#doubting.has(peer));
   }
 
-  #doubtsMarkOf(peer: string): boolean {
-    if (!this.#options.policy.acceptsLostData) return false;
-    if (this.#isAdmitted) return !this.#record.lastStart?.peers.includes(peer);
+  /** Whether the node is starting, and cannot rule out yet that its disk was rolled back. */
+  get doubtsFolder(): boolean {
+    if (!this.#options.policy.acceptsLostData || this.#isAdmitted) return false;
     return this.#startsAsCopy || !this.#witnesses.every((witness) => this.#confirming.has(witness));
+  }
+
+  /** A node that has started as a copy has no reliable mark of a peer until it meets that peer. */
+  #doubtsMarkOf(peer: string): boolean {
+    const { lastStart } = this.#record;
+    return this.#isAdmitted ? lastStart?.peers.includes(peer) === false : this.doubtsFolder;
   }
 
   get view(): ClusterView {
@@ -288,7 +294,7 @@ export class LocalMember {
    * @throws OutdatedNodeError if the node may have run since the rollback. It then runs only while it meets no peer.
    */
   #checkRollback(peer: string, standing: Standing): void {
-    const { outdated, lastStart, runs } = this.#record;
+    const { outdated, runs } = this.#record;
     if (outdated !== undefined) throw new OutdatedNodeError(outdated.reason, RAN_ROLLED_BACK);
     this.#confirming.delete(peer);
     if (standing.doubtsMark) this.#doubting.add(peer);
@@ -305,13 +311,22 @@ export class LocalMember {
       if (knowsIncarnation && connectedRun === undefined) this.#confirming.add(peer);
       return;
     }
-    // The peer would have rejected the last run if that had followed the rollback.
-    if (!this.#isAdmitted && lastStart?.peers.includes(peer)) {
+    if (!this.#isAdmitted && this.#wasLastRunSafe(peer, standing)) {
       this.#isCopy = true;
       return;
     }
     this.#update({ ...this.#record, outdated: { reason } });
     throw new OutdatedNodeError(reason, RAN_ROLLED_BACK);
+  }
+
+  /**
+   * Returns whether the last run has reused no ids, although the folder was rolled back. That holds if the run began with new ids,
+   * or if the peer has accepted it, because the peer would have rejected a run that followed the rollback.
+   */
+  #wasLastRunSafe(peer: string, { remembered }: Standing): boolean {
+    const { lastStart, runs } = this.#record;
+    const last = runs.at(-1);
+    return last?.number === 1 || remembered?.id === last?.id || lastStart?.peers.includes(peer) === true;
   }
 
   /** Describes what a peer remembers of this node and the folder lacks, if anything. */
@@ -424,8 +439,9 @@ const RAN_OUTDATED =
   'data, and restore a backup if any are missing';
 
 const RAN_ROLLED_BACK =
-  'It may have reused the ids of earlier writes. Empty its data folder to get all data that the other servers have. Writes ' +
-  'that only this server has are lost then. To read them first, start it while it cannot reach the other servers';
+  'It may have reused the ids of earlier writes. Empty its data folder, and the folders of the servers that it has reached ' +
+  'since the rollback. Writes that only these servers have are lost then. To read them first, start a server while it cannot ' +
+  'reach the others';
 
 function proposedRecord({
   name,

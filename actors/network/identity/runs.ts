@@ -125,7 +125,7 @@ export function lossOf(id: string, history: History, writes: number, evidence: E
   const incarnation = incarnationOf(history);
   if (incarnation === FIRST_INCARNATION && (evidence.id ?? id) !== id)
     return 'a run with another data folder';
-  if (endedLives?.includes(incarnation)) return 'a later repair';
+  if (endedLives?.includes(incarnation)) return 'a later start with another journal';
   if (mark === undefined || reaches(history, writes, mark)) return undefined;
   return `its run ${mark.run} with ${mark.writes} journal writes`;
 }

@@ -1,5 +1,5 @@
 import { type Address, type Message, nodeOf, type Received } from '../../../actors/core/address.ts';
-import { type Effect, send, sendEarly, warn } from '../../../actors/core/effects.ts';
+import { type Effect, persist, send, sendEarly, warn } from '../../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { BadGossipError } from '../errors.ts';
@@ -24,6 +24,8 @@ export interface RouterInput {
   readonly server: number;
   readonly members: readonly number[];
   readonly settings: EventualSettings;
+  /** Whether the server's peers rely on its journal to detect the rollback of a disk (actors/network/identity). */
+  readonly isWitness: boolean;
 }
 
 interface Neighbour {
@@ -36,6 +38,7 @@ interface Neighbour {
 export interface RouterContext {
   readonly server: number;
   readonly settings: EventualSettings;
+  readonly isWitness: boolean;
   members: readonly number[];
   /** The servers from which a hello arrived within `neighbourTimeoutMs`. */
   readonly recentSenders: Map<number, Neighbour>;
@@ -51,6 +54,9 @@ interface Arguments {
 }
 type OnlyContext = Pick<Arguments, 'context'>;
 
+/** Deletes a record that never exists. The transaction stores how far each peer has written, as every transaction does. */
+const NO_CHANGE = { key: ['relay'], value: undefined };
+
 const TO_NONE = { guard: 'reachesNone', target: 'noPeer' } as const;
 const TO_SOME = { guard: 'reachesSome', target: 'somePeers' } as const;
 const TO_ALL = { guard: 'reachesAll', target: 'allPeers' } as const;
@@ -60,7 +66,7 @@ const TO_ALL = { guard: 'reachesAll', target: 'allPeers' } as const;
  * directions as neighbours. It floods link states, and forwards the messages of replicas along shortest
  * routes.
  *
- * Link states depend on no record, so they are sent without waiting for the flush. So are forwarded messages,
+ * Link states depend on no record, so they are sent without waiting for the flush. So are most forwarded messages,
  * which were already durable at their source. The local replica decides this for each of its own messages.
  */
 export const router: Statechart<RouterContext, Received<RouterMessage>, RouterInput> = setup({
@@ -76,9 +82,10 @@ export const router: Statechart<RouterContext, Received<RouterMessage>, RouterIn
   delays: { helloMs: ({ context }: OnlyContext) => context.settings.helloMs },
 }).createMachine({
   id: 'router',
-  context: ({ input: { server, members, settings } }) => ({
+  context: ({ input: { server, members, settings, isWitness } }) => ({
     server,
     settings,
+    isWitness,
     members,
     recentSenders: new Map(),
     table: new LinkStateTable(server),
@@ -198,9 +205,14 @@ function relay({ context, event }: Arguments): Effect[] {
   const effects: Effect[] = [];
   if (event.to.includes(server)) effects.push(send(replicaOf(server), event.message));
   const destinations = event.to.filter((other) => other !== server);
-  // The message was already durable at its source, so it need not wait for the flush.
-  if (event.hops > 0) effects.push(...route(context, destinations, event.message, event.hops, 'early'));
-  return effects;
+  if (event.hops <= 0 || destinations.length === 0) return effects;
+  // The receivers cannot tell the source that it has made these writes, so this server must be able to.
+  const isWitnessed = context.isWitness && event.message.type === 'entries';
+  if (isWitnessed) effects.push(persist(NO_CHANGE));
+  return [
+    ...effects,
+    ...route(context, destinations, event.message, event.hops, isWitnessed ? 'durable' : 'early'),
+  ];
 }
 
 function reject({ event }: Arguments): Effect {

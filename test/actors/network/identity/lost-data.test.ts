@@ -40,9 +40,17 @@ class Servers {
     await this.settle();
   }
 
-  async settle(): Promise<void> {
+  /** Starts the last host later than the others. */
+  async startStaggered(list: string, delayMs: number): Promise<void> {
+    const hosts = list.split(' ');
+    for (const host of hosts.slice(0, -1)) await this.#open(host, listOf(list), 'synod');
+    await this.settle(delayMs);
+    await this.start(hosts.at(-1)!, list);
+  }
+
+  async settle(ms = SETTLE_MS): Promise<void> {
     let isSettled = false;
-    this.#clock.after(SETTLE_MS, () => {
+    this.#clock.after(ms, () => {
       isSettled = true;
     });
     await this.#loop.runUntil(() => isSettled, 2 * SETTLE_MS);
@@ -320,6 +328,21 @@ describe('an eventual server whose disk was rolled back with its start marker', 
     servers.expectConnected(THREE);
   });
 
+  it('starts as a copy if the only peer that remembers later runs was down when the snapshot began its run', async () => {
+    servers = new Servers();
+    await servers.start(THREE);
+    servers.stop('a2');
+    await servers.restart('a1', THREE);
+    const rollBack = servers.snapshot('a1');
+    await servers.start('a2', THREE);
+    await servers.restart('a1', THREE);
+    rollBack();
+    servers.stop('a0');
+    await servers.start('a1', THREE);
+    expect(servers.starts.get('a1')!.previous).to.equal(undefined);
+    servers.expectConnected('a1 a2');
+  });
+
   for (const starts of [['a1 a2'], ['a2', 'a1']])
     it(`starts as a copy if a peer that may have forwarded its later writes was rolled back too: ${starts.join(', then ')}`, async () => {
       servers = new Servers();
@@ -423,6 +446,14 @@ describe('an eventual server that restarts on its own folder', () => {
     const servers = new Servers();
     await servers.start(ALL);
     expect(await keepsIdentities(servers, ALL)).to.deep.equal([true, true, true]);
+  });
+
+  it('keeps its identity if the last server restarts just within the time that the others wait', async () => {
+    const servers = new Servers();
+    await servers.start(ALL);
+    servers.stop(ALL);
+    await servers.startStaggered(ALL, 1900);
+    expect([...servers.starts.values()].map(({ previous }) => previous)).not.to.include(undefined);
   });
 
   it('changes its identity only once for a peer that is gone and no longer listed', async () => {

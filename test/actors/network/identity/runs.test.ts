@@ -45,7 +45,7 @@ describe("detecting an older copy from a node's runs", () => {
   it('detects a copy from before a repair', () => {
     const evidence = { id: 'id', mark: markOf(rejoined(55), 1), endedLives: [44] };
     expect(lossOf('id', second, 5000, evidence)).to.contain('its run 1');
-    expect(lossOf('id', rejoined(44), 5000, evidence)).to.equal('a later repair');
+    expect(lossOf('id', rejoined(44), 5000, evidence)).to.equal('a later start with another journal');
     expect(lossOf('id', rejoined(55), 1, evidence)).to.equal(undefined);
   });
 

@@ -12,11 +12,12 @@ const MEMBERS = [0, 1, 2, 3];
 const PROBE: PeerMessage = { type: 'probe', sender: 0, members: MEMBERS, number: 1 };
 
 /** Starts the router of server 0. */
-function routerOfZero(settings = EVENTUAL_DEFAULTS) {
+function routerOfZero(settings = EVENTUAL_DEFAULTS, isWitness = false) {
   const role = new RoleDriver(router, '0/router', {
     server: 0,
     members: MEMBERS,
     settings,
+    isWitness,
   });
   const from = (server: number, message: Message & Record<string, unknown>) =>
     role.receive({ sender: server, members: MEMBERS, ...message }, `${server}/router`);
@@ -43,6 +44,20 @@ const topologies = (effects: readonly Effect[]) =>
   );
 
 describe('the link-state router', () => {
+  it('relays writes only after a flush if the peers rely on its journal to detect a rollback', () => {
+    const entries = { type: 'entries', sender: 2, members: MEMBERS, runs: [] };
+    const relayed = (isWitness: boolean, message: object) => {
+      const { hello, says, from } = routerOfZero(EVENTUAL_DEFAULTS, isWitness);
+      hello(1, 0);
+      says(1, [1, 1, 0]);
+      const effects = from(2, { type: 'forward', to: [1], hops: 2, message });
+      return [effects.map(({ effect }) => effect), early(effects).length];
+    };
+    expect(relayed(true, entries)).to.deep.equal([['persist', 'send'], 0]);
+    expect(relayed(true, PROBE)).to.deep.equal([['send'], 1]);
+    expect(relayed(false, entries)).to.deep.equal([['send'], 1]);
+  });
+
   it('sends every member a hello that lists its recent senders, without waiting for a flush', () => {
     const { role, hello } = routerOfZero();
     expect(receivers(role.started, 'hello')).to.deep.equal(['1/router', '2/router', '3/router']);
