@@ -38,6 +38,7 @@ export const handler = createHandler(system, {
   basePath: '/actors',
   multiplex: true,
   cancellable: ['conversation'],
+  publicEvents: ['conversation'],
   view: { conversation: viewOf },
   // A real service would also identify the user here, and let only its staff approve a refund.
   async authorize({ machine, id, event }) {

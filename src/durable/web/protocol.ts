@@ -14,6 +14,15 @@ export const MULTIPLEX_HEADER = 'synod-multiplex';
 /** Marks a response that `authorize` has returned. Its status and body say nothing about the actor. */
 export const UNAUTHORIZED_HEADER = 'synod-unauthorized';
 
+/** Returns an idempotency key that no other client has. `randomUUID` exists only in secure contexts. */
+export function randomKey(): string {
+  return `random-${crypto.getRandomValues(new Uint32Array(4)).join('-')}`;
+}
+
+export function isRandomKey(key: string): boolean {
+  return /^random(?:-\d+){4}$/.test(key);
+}
+
 /** Returns whether a later attempt may succeed. Without a status, the server has not responded. */
 export function isTemporary({ status }: { readonly status: number | undefined }): boolean {
   return status === undefined || status === 408 || status === 429 || status >= 500;

@@ -1,6 +1,6 @@
 import type { EventObject } from 'xstate';
 import { toPublicJson } from '../json.ts';
-import { isTemporary } from '../protocol.ts';
+import { isTemporary, randomKey } from '../protocol.ts';
 import { backoffMs, type Endpoint, parse, unexpected } from './endpoint.ts';
 import { badOption, ConnectedActorError, givenUp } from './errors.ts';
 import type { CallOptions } from './types.ts';
@@ -27,9 +27,7 @@ export class Calls {
     event: EventObject,
     options: CallOptions = {},
   ): Promise<unknown> {
-    // `randomUUID` exists only in secure contexts.
-    const { idempotencyKey = crypto.getRandomValues(new Uint32Array(4)).join('-'), timeoutMs = CALL_MS } =
-      options;
+    const { idempotencyKey = randomKey(), timeoutMs = CALL_MS } = options;
     this.#endpoint.assertReachable();
     if (typeof idempotencyKey !== 'string' || /^ | $|[\p{Cc}\p{Cs}]/u.test(idempotencyKey))
       throw badOption('idempotencyKey', 'a string without control characters and surrounding spaces');

@@ -37,7 +37,7 @@ export interface EventsOptions extends ServerEventsOptions {
 export interface CallOptions {
   /**
    * Defaults to a random key, which all attempts of the call share. Pass your own key to repeat the call safely,
-   * for example after a reload.
+   * for example after a reload. For a `request` with your own key, the server's `authorize` must name the `caller`.
    */
   readonly idempotencyKey?: string | undefined;
   /**

@@ -3,7 +3,7 @@ import type { EventObject } from 'xstate';
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import { anyText, checkOptions, optionsOf } from '../../../../actors/support/options.ts';
 import { AN_EVENT } from '../../logic/responses.ts';
-import { HEARTBEAT_MS, refusalWith } from '../protocol.ts';
+import { HEARTBEAT_MS, isRandomKey, refusalWith } from '../protocol.ts';
 import { BadRequestError } from '../requests.ts';
 import { isAbout, Refusal, RefusedWithResponse } from './failures.ts';
 import type { ActorCall, Allowed, AllowOptions, Settings } from './options.ts';
@@ -56,11 +56,24 @@ export async function authorize(request: Request, call: Call, settings: Settings
     if (!isMissing && !isResponse(error)) throw new Refusal('SYNOD_AUTHORIZE_FAILED', { cause: error });
     decision = error;
   }
-  if (decision === true) return {};
-  if (ALLOWED in Object(decision)) return Object(decision)[ALLOWED];
-  throw isResponse(decision) && decision.status >= 400
-    ? new RefusedWithResponse(decision)
-    : new BadRequestError(403, refusalWith(403).message);
+  const allowed: AllowOptions | undefined = decision === true ? {} : Object(decision)[ALLOWED];
+  if (allowed === undefined)
+    throw isResponse(decision) && decision.status >= 400
+      ? new RefusedWithResponse(decision)
+      : new BadRequestError(403, refusalWith(403).message);
+  if (mayMixUpCallers(call, allowed))
+    throw new BadRequestError(
+      403,
+      'this call has its own idempotency key, which another user may choose too. Return allow({ caller }) from `authorize`',
+    );
+  return allowed;
+}
+
+/** Returns whether a second user with the same key would get the first user's reply, or lose an event of their own. */
+function mayMixUpCallers(call: Call, { caller, event }: AllowOptions): boolean {
+  if (caller !== undefined || !('event' in call)) return false;
+  if (call.idempotencyKey === undefined || isRandomKey(call.idempotencyKey)) return false;
+  return call.route === 'request' || event !== undefined;
 }
 
 /** Resolves with the result of `authorize`, or rejects if that takes too long. */

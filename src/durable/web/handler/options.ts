@@ -33,7 +33,7 @@ export type ActorCall<Module = Record<string, AnyStateMachine>> = {
   readonly id: string;
 } & (
   | {
-      /** `snapshot` covers both one snapshot and the stream of snapshots. `cancel` needs the option `cancellable`. */
+      /** `snapshot` covers both one snapshot and the stream of snapshots. `events` and `cancel` each need an option. */
       readonly action: 'snapshot' | 'events' | 'cancel';
       readonly event: undefined;
     }
@@ -46,7 +46,10 @@ export type ActorCall<Module = Record<string, AnyStateMachine>> = {
 
 /** Options for `allow`. */
 export interface AllowOptions<Event extends EventObject = EventObject> {
-  /** Identifies the user. Each caller has its own idempotency keys, and `view` receives it. */
+  /**
+   * Identifies the user. Each caller has its own idempotency keys, and `view` receives it. Required if the client has chosen
+   * a key for a `request`, or for an event that `event` replaces.
+   */
   readonly caller?: string | undefined;
   /** Replaces the client's event. A repeated call is still compared with the event that the client has sent. */
   readonly event?: Event | undefined;
@@ -100,6 +103,11 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
   readonly multiplex?: boolean;
   /** The machines whose actors a client may cancel, if `authorize` allows the action `cancel`. Defaults to none. */
   readonly cancellable?: readonly MachineName<Module>[];
+  /**
+   * The machines whose emitted events a client may read, if `authorize` allows the action `events`. `view` does not filter
+   * them. Defaults to none.
+   */
+  readonly publicEvents?: readonly MachineName<Module>[];
   /** By machine, a synchronous function that returns the context that clients see. Without one, they see `{}`. */
   readonly view?: View & { readonly [Name in keyof View]: Name extends keyof Module ? unknown : never };
   /** Other origins whose pages may call the handler, with their cookies, such as `https://app.example.com`. */
@@ -122,6 +130,7 @@ const DEFAULTS: Omit<Settings, 'authorize'> = {
   basePath: '/',
   multiplex: false,
   cancellable: [],
+  publicEvents: [],
   view: {},
   origins: [],
   onError: (error) => console.error(error),
@@ -131,6 +140,7 @@ const DEFAULTS: Omit<Settings, 'authorize'> = {
   stallMs: STALL_MS,
 };
 
+const MACHINES = listOf('the names of machines', (name) => typeof name === 'string');
 const TIMER_MS = milliseconds(1, 2 ** 31 - 1);
 
 /** The handler of the console has these options too. */
@@ -149,7 +159,8 @@ const OPTIONS = required(
   optionsOf<HandlerOptions>({
     ...MOUNT_RULES,
     multiplex: flag,
-    cancellable: listOf('the names of machines', (name) => typeof name === 'string'),
+    cancellable: MACHINES,
+    publicEvents: MACHINES,
     view: object,
     origins: listOf(
       "origins without a path, such as 'https://app.example.com'",
@@ -173,7 +184,7 @@ export function settingsOf(system: ServedSystem, options: HandlerOptions): Setti
     // Rejects a misspelled machine, whose clients would silently see no context.
     system.get(machine, 'any');
   }
-  for (const machine of settings.cancellable) system.get(machine, 'any');
+  for (const machine of [...settings.cancellable, ...settings.publicEvents]) system.get(machine, 'any');
   return { ...settings, basePath: normalizedBasePath(settings.basePath) };
 }
 

@@ -56,15 +56,13 @@ export async function parseCall(
     const lastId = request.headers.get('last-event-id') ?? undefined;
     if (route === 'snapshot') return { actor, route };
     if (route === 'snapshots') return { actor, route, lastId };
-    // When an `EventSource` reconnects, its URL still has the first offset.
-    if (route === 'events')
+    if (route === 'events') {
+      requireListed(settings, 'publicEvents', actor.machine, 'read the events of');
+      // When an `EventSource` reconnects, its URL still has the first offset.
       return { actor, route, after: offsetOf(lastId ?? new URL(request.url).searchParams.get('after')) };
+    }
     if (route === 'cancel') {
-      if (!settings.cancellable.includes(actor.machine))
-        throw new BadRequestError(
-          403,
-          "the server does not let clients cancel this machine's actors. List it in the option `cancellable`",
-        );
+      requireListed(settings, 'cancellable', actor.machine, 'cancel');
       // Only a page that may call the handler can send this type of body.
       await jsonOf(request, settings.bodyBytesMax, settings.stallMs);
       return { actor, route };
@@ -91,6 +89,17 @@ export async function parseSubscriptions(
     typeof item?.path === 'string' && (item.lastId === undefined || matching(/^[!-~]*$/)(item.lastId));
   if (Array.isArray(list) && list.length <= SUBSCRIPTIONS_MAX && list.every(isValid)) return list;
   throw new BadRequestError(400, `the body must be an array of up to ${SUBSCRIPTIONS_MAX} { path, lastId }`);
+}
+
+function requireListed(
+  settings: Settings,
+  option: 'cancellable' | 'publicEvents',
+  machine: string,
+  action: string,
+): void {
+  if (settings[option].includes(machine)) return;
+  const message = `the server does not let clients ${action} this machine's actors. List it in the option \`${option}\``;
+  throw new BadRequestError(403, message);
 }
 
 function decoded(segment: string): string {

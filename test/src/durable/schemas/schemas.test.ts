@@ -214,7 +214,7 @@ describe('schemas', () => {
     const handler = createHandler(system, {
       authorize({ event }) {
         if (event !== undefined) calls += 1;
-        return event?.type === 'stamp' ? allow({ event: { ...event, at: calls } }) : true;
+        return event?.type === 'stamp' ? allow({ caller: 'anna', event: { ...event, at: calls } }) : true;
       },
     });
     const client = connectActor({

@@ -187,10 +187,10 @@ describe('connectActor', () => {
       actor.send({ type: 'add', item: 1 }, { idempotencyKey: 'a\nb' }),
       actor.request({ type: 'refuse' }),
     ].map(codeOf);
-    expect(await actor.request({ type: 'add', item: 2 }, { idempotencyKey: '鍵' })).to.equal(1);
-    expect(
-      await system().get('cart', actor.id).request({ type: 'add', item: 2 }, { idempotencyKey: '鍵' }),
-    ).to.equal(1);
+    await actor.send({ type: 'add', item: 2 }, { idempotencyKey: '鍵' });
+    const stored = system().get('cart', actor.id);
+    await stored.send({ type: 'add', item: 2 }, { idempotencyKey: '鍵' });
+    expect((await stored.getSnapshot()).context.items).to.deep.equal([2]);
     expect([await Promise.all(calls), posts]).to.deep.equal([
       [
         'SYNOD_BAD_REQUEST',

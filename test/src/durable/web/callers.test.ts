@@ -5,7 +5,7 @@ import { codeOf, rejectionOf } from '../../../errors.ts';
 import { until } from '../../../until.ts';
 import { type Cart, isOpen, useClients } from './clients.ts';
 import { SECRET } from './machines.ts';
-import { all, get, type Machines, outcomeOf, post, serve, useSystem } from './served.ts';
+import { all, get, type Handler, type Machines, outcomeOf, post, serve, useSystem } from './served.ts';
 
 const ADD = { type: 'add', item: 'book' } as const;
 
@@ -16,15 +16,40 @@ describe('the callers of createHandler', () => {
   const { system, newCart } = useSystem();
   const connect = useClients(() => serve(system()));
 
-  it('have separate idempotency keys, also from the server and from anonymous clients', async () => {
+  it('have separate idempotency keys, also from the server', async () => {
     const cart = await newCart();
     const handler = serve(system(), { authorize: ({ request }) => allow({ caller: userOf(request) }) });
     const replies = [await cart.request(ADD, { idempotencyKey: 'k' })];
-    for (const user of ['anna', 'ben', 'anna', '', undefined]) {
-      const headers = user === undefined ? {} : { 'x-user': user };
+    for (const user of ['anna', 'ben', 'anna', '']) {
+      const headers = { 'x-user': user };
       replies.push(await connect(cart.id, handler, { headers }).request(ADD, { idempotencyKey: 'k' }));
     }
-    expect(replies).to.deep.equal([1, 2, 3, 2, 4, 1]);
+    expect(replies).to.deep.equal([1, 2, 3, 2, 4]);
+  });
+
+  it('must be named if two of them could share a reply or an event through a key that they choose', async () => {
+    const cart = await newCart();
+    const anonymous = serve(system());
+    const stamping = serve(system(), {
+      authorize: ({ event }) => allow({ event: event && { ...event, item: 'x' } }),
+    });
+    const call = (handler: Handler, route: string) =>
+      outcomeOf(handler(post(`cart/${cart.id}/${route}`, ADD, { 'idempotency-key': 'k' })));
+    const outcomes = await Promise.all([
+      call(anonymous, 'request'),
+      call(stamping, 'request'),
+      call(stamping, 'send'),
+    ]);
+    expect(outcomes).to.deep.equal(outcomes.map(() => '403 SYNOD_UNAUTHORIZED'));
+    expect(await connect(cart.id, stamping).request(ADD), 'with a random key').to.equal(1);
+  });
+
+  it('read emitted events only of the machines in publicEvents', async () => {
+    const cart = await newCart();
+    const handler = serve(system(), { publicEvents: ['relay'], multiplex: true });
+    expect(await outcomeOf(handler(get(`cart/${cart.id}/events`)))).to.equal('403 SYNOD_UNAUTHORIZED');
+    const error = await rejectionOf(all(connect(cart.id, handler).events()));
+    expect(error.message).to.include('publicEvents');
   });
 
   it('deliver the event of allow, and compare a repetition with the event that the client has sent', async () => {
@@ -33,7 +58,7 @@ describe('the callers of createHandler', () => {
       let stamp = 0;
       // Even an event that is modified in place is compared as it was sent.
       const handler = serve(system(), {
-        authorize: ({ event }) => allow({ event: Object.assign(event!, { item: ++stamp }) }),
+        authorize: ({ event }) => allow({ caller: 'anna', event: Object.assign(event!, { item: ++stamp }) }),
       });
       const call = (item: string) =>
         outcomeOf(handler(post(`cart/${cart.id}/${route}`, { ...ADD, item }, { 'idempotency-key': 'k' })));

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { type ActorCall, createHandler } from 'synod/http';
 import { createTestSystem } from 'synod/testing';
+import { randomKey } from '../../../../src/durable/web/protocol.ts';
 import * as machines from './machines.ts';
 import {
   all,
@@ -64,7 +65,8 @@ describe('createHandler', () => {
       post(`cart/${cart.id}/${route}`, event, { 'idempotency-key': Buffer.from(key).toString('latin1') });
     expect([await jsonOf(call('send', 'ü')), await jsonOf(call('send', 'ü'))]).to.deep.equal([{}, {}]);
     await cart.send({ type: 'add', item: 'book' }, { idempotencyKey: 'ü' });
-    for (const _ of [1, 2]) expect(await jsonOf(call('request', 'b'))).to.deep.equal({ reply: 2 });
+    const key = randomKey();
+    for (const _ of [1, 2]) expect(await jsonOf(call('request', key))).to.deep.equal({ reply: 2 });
     const conflict = serve(system())(call('send', 'ü', { ...ADD, item: 'pen' }));
     expect(await outcomeOf(conflict)).to.equal('422 SYNOD_IDEMPOTENCY_CONFLICT');
     expect((await cart.getSnapshot()).context.items).to.deep.equal(['book', 'book']);

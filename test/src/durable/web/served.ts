@@ -26,6 +26,7 @@ export function serve(
   return createHandler(system, {
     basePath: '/api/actors',
     authorize: () => true,
+    publicEvents: ['broken', 'cart', 'relay'],
     view: {
       cart: ({ context }) => ({ items: context.items }),
       broken: ({ context }) => ({ total: (context as { items: unknown[] }).items.length }),
