@@ -1,13 +1,10 @@
 import type { AnyActorRef } from 'xstate';
 import { currentDateMs } from '../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
-import { emitWarning } from '../../../actors/support/inert.ts';
 import { checkOption, checkOptions, optionsOf, required, text } from '../../../actors/support/options.ts';
-import { TopicWarnings } from '../../../machines/shared/topic-warnings.ts';
 import { gates } from './gated-machine.ts';
 import { OCCURS_AFTER, SCHEDULE, type Schedule } from './schedule.ts';
 import { adviceFor, fieldsOf, misreadingOf } from './schedules/cron-dialects.ts';
-import { CronMisreadError } from './schedules/errors.ts';
 import { occurrencesOf, syntaxErrorOf } from './schedules/occurrences.ts';
 
 /** Options for {@link cron}. */
@@ -29,9 +26,6 @@ const LENGTH_MAX = 1000;
 /** Outside an actor system, XState uses `setTimeout`, which may fire this long before the wall clock says so. */
 const EARLY_MS_MAX = 5;
 
-/** For delays outside an actor system. */
-const PLAIN_WARNINGS = new TopicWarnings(emitWarning);
-
 /**
  * Creates a delay that ends at the first occurrence of a cron expression after its state was entered.
  *
@@ -39,9 +33,9 @@ const PLAIN_WARNINGS = new TopicWarnings(emitWarning);
  * and Synod warns with `SYNOD_CRON_CHANGED`. Synod warns at the deploy if the function's text or `version` has changed,
  * and otherwise when the run wakes.
  *
- * @param expression Minute, hour, day, month and weekday, optionally preceded by the second. A form that means something
- * else in another scheduler causes the warning `SYNOD_CRON_MISREAD` when the delay is used.
- * @throws BadOptionError if the expression or the time zone is invalid, or the expression has no occurrence.
+ * @param expression Minute, hour, day, month and weekday, optionally preceded by the second.
+ * @throws BadOptionError if the expression or the time zone is invalid or means something else in another scheduler, or if
+ * the expression has no occurrence.
  *
  * @example
  * const nightly = cron('0 2 * * *', { timeZone: 'Europe/Berlin' });
@@ -59,12 +53,14 @@ export function cron(expression: string, options?: CronOptions): CronDelay {
   const timeZone = options?.timeZone ?? 'UTC';
   checkLength(expression);
   const nextMs = parseCron(expression, timeZone);
-  const { explanation } = misreadingOf(expression, timeZone) ?? {};
+  const misreading = misreadingOf(expression, timeZone);
+  if (misreading !== undefined) {
+    const [name, value] = misreading.option === 'cron' ? ['expression', expression] : ['timeZone', timeZone];
+    throw new BadOptionError(name, value, '', `${name}: ${misreading.explanation}`);
+  }
   const delay: CronDelay = (args) => {
     const self = args?.self as (AnyActorRef & { readonly [OCCURS_AFTER]?: number }) | undefined;
     const gate = gates.get(self?.system as object);
-    if (explanation !== undefined)
-      (gate ?? PLAIN_WARNINGS).warnOnce(explanation, () => new CronMisreadError('a cron delay', explanation));
     if (gate !== undefined) return gate.untilOccurrence(nextMs);
     const nowMs = currentDateMs();
     return nextMs(self?.[OCCURS_AFTER] ?? nowMs + EARLY_MS_MAX) - nowMs;

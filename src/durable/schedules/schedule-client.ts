@@ -59,7 +59,7 @@ export class ScheduleClient {
     const misreading = misreadingOf(definition.cron, definition.timeZone);
     await this.#calls.inOrder(id, options, async (limits) => {
       // A service that sets the same schedule at each start must still start after an upgrade.
-      if (misreading?.isCertain && !(await this.#isStored(id, definition, limits)))
+      if (misreading !== undefined && !(await this.#isStored(id, definition, limits)))
         throw errorOf(misreading, definition);
       this.#warnOf(id, misreading);
       await this.#submit({ kind: 'start', machine: SCHEDULE_MACHINE, id, data }, limits);
@@ -84,7 +84,7 @@ export class ScheduleClient {
       const definition = only.includes('input') ? checked : { ...checked, input: stored.input };
       // A stored field may be misread too, and must not hide a new one.
       const added = misreadingOf(changes.cron ?? '* * * * *', changes.timeZone ?? 'UTC');
-      if (added?.isCertain) throw errorOf(added, definition);
+      if (added !== undefined) throw errorOf(added, definition);
       this.#warnOf(id, misreadingOf(definition.cron, definition.timeZone));
       const packed = Object.fromEntries(only.map((name) => [name, definition[name]]));
       const reply = await this.#ask(id, { type: 'update', changes: packed }, limits);

@@ -3,8 +3,6 @@
 /** An expression or a time zone that Synod accepts, but reads differently from the scheduler that it may come from. */
 export interface Misreading {
   readonly option: 'cron' | 'timeZone';
-  /** False if a common scheduler reads it as Synod does. Such a form causes only a warning. */
-  readonly isCertain: boolean;
   /** Says how Synod reads it, and what to write instead. */
   readonly explanation: string;
 }
@@ -35,21 +33,25 @@ const ABBREVIATIONS: Readonly<Record<string, readonly [selected: string, meant: 
   NST: ['Pacific/Auckland', 'America/St_Johns'],
   SST: ['Pacific/Guadalcanal', 'Pacific/Pago_Pago'],
 };
-/** Most people mean the selected zone by these. */
-const COMMON_ABBREVIATIONS = ['CST', 'IST'];
 
 /** Returns how a valid expression or time zone would be misread, if at all. */
 export function misreadingOf(expression: string, timeZone: string): Misreading | undefined {
   const fields = fieldsOf(expression);
-  const found = [
-    yearMisreading(fields),
-    stepMisreading(fields),
-    zoneMisreading(timeZone),
-    numberMisreading(fields),
-    weekStepMisreading(fields),
-    unionMisreading(fields),
-  ].filter((one) => one !== undefined);
-  return found.find(({ isCertain }) => isCertain) ?? found[0];
+  return (
+    yearMisreading(fields) ??
+    stepMisreading(fields) ??
+    zoneMisreading(timeZone) ??
+    numberMisreading(fields) ??
+    weekStepMisreading(fields) ??
+    unionMisreading(fields)
+  );
+}
+
+/** Removes the spaces within lists, ranges and steps, which would split a field. */
+export function withoutInnerSpaces(expression: string): string {
+  return fieldsOf(expression)
+    .join(' ')
+    .replace(/ ?([,/-]) | (?=,)/g, '$1');
 }
 
 /** Returns what to do about an invalid expression, if it has the form of another scheduler. */
@@ -72,6 +74,8 @@ export function fieldsOf(expression: string): string[] {
 function translationsOf(fields: readonly string[], expression: string): string[] {
   const interval = intervalOf(expression);
   if (interval !== undefined) return [interval];
+  const joined = withoutInnerSpaces(expression);
+  if (fieldsOf(joined).length < fields.length) return [joined];
   if (isEventBridge(fields)) return [fromQuartz(fields.slice(0, 5))];
   if (fields.length === 7 && fields.includes('?')) return [fromQuartz(fields.slice(0, 6))];
   // Spring has no range that wraps around.
@@ -142,7 +146,6 @@ function yearMisreading(fields: readonly string[]): Misreading | undefined {
   if (!isEventBridge(fields)) return undefined;
   return {
     option: 'cron',
-    isCertain: true,
     explanation:
       `'${fields.join(' ')}' has the form of Amazon EventBridge, which ends with the year, but here six fields begin ` +
       `with the second. Write '${fromQuartz(fields.slice(0, 5))}'`,
@@ -162,7 +165,6 @@ function stepMisreading(fields: readonly string[]): Misreading | undefined {
       : `${withDays(day, `+${weekday}`)} for that, or ${withDays(day.replace('*', '1-31'), weekday.replace('*', '0-6'))} for either`;
   return {
     option: 'cron',
-    isCertain: true,
     explanation:
       `'${fields.join(' ')}' matches if either the day or the weekday does, whereas a crontab would require both. ` +
       `Write ${advice}`,
@@ -176,7 +178,6 @@ function unionMisreading(fields: readonly string[]): Misreading | undefined {
   const either = fields[0] === '0' ? `write '${fields.slice(1).join(' ')}'` : 'use two schedules';
   return {
     option: 'cron',
-    isCertain: false,
     explanation:
       `'${fields.join(' ')}' matches if either the day or the weekday does, whereas Spring would require both. ` +
       `Write ${replaceDays(fields, day, `+${weekday}`)} for that. For either, ${either}`,
@@ -192,7 +193,6 @@ function numberMisreading(fields: readonly string[]): Misreading | undefined {
   const named = (sunday: 0 | 1): string => replaceDays(fields, '?', withNames(weekday, sunday));
   return {
     option: 'cron',
-    isCertain: false,
     explanation:
       `in '${fields.join(' ')}', the weekday is a number. Here 1 is Monday, whereas in Quartz 1 is Sunday. Write ${named(1)} for the days of ` +
       `Quartz, or ${named(0)} to keep the days`,
@@ -206,7 +206,6 @@ function weekStepMisreading(fields: readonly string[]): Misreading | undefined {
   const withWeek = (week: string): string => replaceDays(fields, fields[3]!, `${week}/${step}`);
   return {
     option: 'cron',
-    isCertain: false,
     explanation:
       `in '${fields.join(' ')}', the weekdays count from Sunday, whereas in Spring they count from Monday. Write ` +
       `${withWeek('MON-SUN')} for the days of Spring, or ${withWeek('SUN-SAT')} to keep the days`,
@@ -219,7 +218,6 @@ function zoneMisreading(timeZone: string): Misreading | undefined {
   const [selected, meant] = ABBREVIATIONS[name]!;
   return {
     option: 'timeZone',
-    isCertain: !COMMON_ABBREVIATIONS.includes(name),
     explanation: `'${timeZone}' is no IANA name, and selects ${selected}. Write the name of your zone, such as '${meant}' or '${selected}'`,
   };
 }

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import type * as Croner from 'croner';
 import type { Schedule } from '../schedule.ts';
 import { describeThrown } from '../thrown.ts';
-import { fieldsOf } from './cron-dialects.ts';
+import { fieldsOf, withoutInnerSpaces } from './cron-dialects.ts';
 
 /**
  * A seventh field would be the year, with which a schedule runs out. By default, croner would treat the times in
@@ -31,6 +31,12 @@ function croner(): typeof Croner {
 
 /** Returns why an expression is invalid, or undefined if it is valid. */
 export function syntaxErrorOf(expression: string): string | undefined {
+  const cause = parserErrorOf(expression);
+  const isSplit = fieldsOf(withoutInnerSpaces(expression)).length < fieldsOf(expression).length;
+  return cause && isSplit ? 'a space ends a field, so a list, a range or a step cannot contain one' : cause;
+}
+
+function parserErrorOf(expression: string): string | undefined {
   const { length } = fieldsOf(expression);
   if (!expression.includes('@') && length !== 5 && length !== 6)
     return `five fields, or six that begin with the second, but this one has ${length}`;

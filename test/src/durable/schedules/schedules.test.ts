@@ -216,7 +216,9 @@ describe('system.schedule', () => {
     for (const method of ['set', 'set', 'update'] as const) {
       for (const [bad, advice] of [
         [{ cron: '0 12 * * ? *' }, "Write '0 12 * * *'"],
+        [{ cron: '0 0 8 ? * 2' }, '1 is Monday'],
         [{ timeZone: 'BST' }, "'Europe/London'"],
+        [{ timeZone: 'IST' }, "'Asia/Kolkata'"],
       ] as const) {
         const { code, message } = await rejectionOf(schedule[method]({ ...HOURLY, ...bad }));
         expect(`${code} ${message}`).to.include('SYNOD_BAD_OPTION').and.include(advice);
@@ -225,13 +227,6 @@ describe('system.schedule', () => {
     }
     expect(await schedule.describe()).to.include({ ...HOURLY, timeZone: 'UTC' });
     expect(reports).to.deep.equal([]);
-  });
-
-  it('accepts a form that another scheduler reads in the same way, with a warning', async () => {
-    await using system = await open();
-    await system.schedule('s').set({ ...HOURLY, cron: '0 0 8 ? * 2' });
-    expect((await system.schedule('s').describe()).misreading).to.include('1 is Monday');
-    expect(reports).to.deep.equal(['SYNOD_CRON_MISREAD']);
   });
 
   it('changes only the given fields in update, also during a pause and beside another update', async () => {

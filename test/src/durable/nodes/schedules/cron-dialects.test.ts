@@ -1,8 +1,6 @@
 import { expect } from 'chai';
 import { BadOptionError } from 'synod';
 import { cron } from 'synod/actor';
-import { createTestSystem } from 'synod/testing';
-import { setup } from 'xstate';
 import { parseCron } from '../../../../../src/durable/logic/cron.ts';
 import { misreadingOf } from '../../../../../src/durable/logic/schedules/cron-dialects.ts';
 
@@ -36,20 +34,21 @@ describe('the expressions of other schedulers', () => {
     });
 
   // The last column has the occurrences that the author has meant.
-  for (const [expression, isCertain, advice, meant] of [
-    ['0 12 * * ? *', true, '0 12 * * *', '01-01T12:00 01-02T12:00'],
-    ['0 8 ? * 2 *', true, '0 8 * * MON', '01-07T08:00 01-14T08:00'],
-    ['0 0 */1 * MON', true, '0 0 * * MON', '01-07T00:00 01-14T00:00'],
-    ['0 0 15 * */1', true, '0 0 15 * *', '01-15T00:00 02-15T00:00'],
-    ['0 0 */2 * MON', true, '0 0 */2 * +MON', '01-07T00:00 01-21T00:00'],
-    ['0 0 8 ? * 2-3', false, '0 0 8 ? * MON-TUE', '01-01T08:00 01-07T08:00'],
-    ['0 0 8 * * */2', false, '0 0 8 * * MON-SUN/2', '01-02T08:00 01-04T08:00'],
-    ['0 0 8 ? * 1-7/2', false, '0 0 8 ? * SUN-SAT/2', '01-01T08:00 01-03T08:00'],
-    ['0 0 8 1-7 * MON', false, '0 0 8 1-7 * +MON', '01-07T08:00 02-04T08:00'],
+  for (const [expression, advice, meant] of [
+    ['0 12 * * ? *', '0 12 * * *', '01-01T12:00 01-02T12:00'],
+    ['0 8 ? * 2 *', '0 8 * * MON', '01-07T08:00 01-14T08:00'],
+    ['0 0 */1 * MON', '0 0 * * MON', '01-07T00:00 01-14T00:00'],
+    ['0 0 15 * */1', '0 0 15 * *', '01-15T00:00 02-15T00:00'],
+    ['0 0 */2 * MON', '0 0 */2 * +MON', '01-07T00:00 01-21T00:00'],
+    ['0 0 8 ? * 2-3', '0 0 8 ? * MON-TUE', '01-01T08:00 01-07T08:00'],
+    ['0 0 8 * * */2', '0 0 8 * * MON-SUN/2', '01-02T08:00 01-04T08:00'],
+    ['0 0 8 ? * 1-7/2', '0 0 8 ? * SUN-SAT/2', '01-01T08:00 01-03T08:00'],
+    ['0 0 8 1-7 * MON', '0 0 8 1-7 * +MON', '01-07T08:00 02-04T08:00'],
   ] as const)
-    it(`include '${expression}', which ${isCertain ? 'would' : 'may'} be misread`, () => {
+    it(`include '${expression}', which would be misread, and which a delay rejects`, () => {
       const misreading = misreadingOf(expression, 'UTC')!;
-      expect(misreading).to.include({ option: 'cron', isCertain });
+      expect(misreading.option).to.equal('cron');
+      expect(() => cron(expression)).to.throw(BadOptionError, misreading.explanation);
       expect(misreading.explanation).to.include(`Write '${advice}'`);
       expect([firstTwo(advice), misreadingOf(advice, 'UTC')]).to.deep.equal([meant, undefined]);
       expect(firstTwo(expression)).not.to.equal(meant);
@@ -70,6 +69,9 @@ describe('the expressions of other schedulers', () => {
     ['0 0 1/2 * 1', "Write '0 0 1-31/2 * 1'"],
     ['@every 5m', "Write '*/5 * * * *'"],
     ['rate(2 hours)', "Write '0 */2 * * *'"],
+    ['0 9, 17 * * *', 'a space ends a field'],
+    ['0 9, 17 * * *', "Write '0 9,17 * * *'"],
+    ['0 9 - 17 * * MON , FRI', "Write '0 9-17 * * MON,FRI'"],
     ['* * * *', 'this one has 4'],
     [`${'1,'.repeat(500)}1 * * * *`, 'at most 1000 characters'],
   ] as const)
@@ -84,25 +86,8 @@ describe('the expressions of other schedulers', () => {
     expect(found).to.include.members(['BST', 'AST', 'IST']);
     for (const name of found) {
       const [, selected] = /selects (\S+)\./.exec(misreadingOf('0 12 * * *', name)!.explanation)!;
+      expect(() => cron('0 12 * * *', { timeZone: name })).to.throw(BadOptionError, `timeZone: '${name}'`);
       expect(firstTwo('0 12 1 1,7 *', name), name).to.equal(firstTwo('0 12 1 1,7 *', selected));
     }
-  });
-
-  it('keep their occurrences in a delay, and cause one warning', async () => {
-    const job = setup({ delays: { noon: cron('0 12 * * ? *') } }).createMachine({
-      initial: 'waiting',
-      states: { waiting: { after: { noon: 'due' } }, due: {} },
-    });
-    const codes: string[] = [];
-    await using system = await createTestSystem({
-      machines: { job },
-      onWarning: ({ code }) => codes.push(code),
-    });
-    for (const id of ['a', 'b']) await system.start('job', { id });
-    await system.advance(13 * 60_000);
-    expect([(await system.get('job', 'a').getSnapshot()).value, codes]).to.deep.equal([
-      'due',
-      ['SYNOD_CRON_MISREAD'],
-    ]);
   });
 });
