@@ -114,7 +114,11 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
   }
 
   return {
-    /** Makes each call of a model a step. Pass `maxRetries: 0` to the SDK, because the step retries. */
+    /** The SDK's function, without its retries and its log. A step retries, and the SDK would log prompts at each replay. */
+    streamText: ((options) =>
+      ai.streamText({ maxRetries: 0, onError() {}, ...options })) as typeof ai.streamText,
+
+    /** Makes each call of a model a step. */
     model: (model: Model, options: StepOptions = {}) =>
       ai.wrapLanguageModel({ model, middleware: middlewareFor(options) }),
 

@@ -1,4 +1,4 @@
-import { convertToModelMessages, stepCountIs, streamText, tool, type UIMessage } from 'ai';
+import { convertToModelMessages, stepCountIs, tool, type UIMessage } from 'ai';
 import { type AsyncServices, fromSteps, type Steps } from 'synod/actor';
 import { z } from 'zod';
 import { type Decision, durable, type Model, type Progress } from './ai-sdk.ts';
@@ -20,7 +20,7 @@ export const queues = { model: { concurrencyMax: 10 }, shop: { rate: { count: 5,
 /** Writes one answer. The SDK runs the loop of model calls and tools, and each of those is a step. */
 export const answer = fromSteps(async (steps: Steps<Question, Decision, Services, Progress>) => {
   const { id, tenant, messages } = steps.input;
-  const { model, execute, publish } = durable(steps, id);
+  const { streamText, model, execute, publish } = durable(steps, id);
   const { services } = steps;
   const inputSchema = z.object({ order: z.string() });
   const limits = { queue: 'shop', key: tenant, timeoutMs: 10_000 };
@@ -48,9 +48,6 @@ export const answer = fromSteps(async (steps: Steps<Question, Decision, Services
       }),
     },
     stopWhen: stepCountIs(10),
-    maxRetries: 0,
-    // By default, the SDK would log an error with its prompt, at each replay. `publish` reports it once.
-    onError() {},
   });
   return publish(result);
 });
