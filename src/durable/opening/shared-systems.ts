@@ -3,10 +3,10 @@
  * than once in a process: for several routes, and after each change.
  */
 import { existsSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import { isSynodError } from '../../../actors/support/errors.ts';
+import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { KEEP_EXTERNAL } from '../frameworks/bundle-machines.ts';
 import type { MachinesBundle } from '../frameworks/inline-machines.ts';
@@ -93,7 +93,8 @@ async function openBundle<Options extends BundledOptions, System extends AnySyst
   options: Options,
   open: (options: Options) => Promise<System>,
 ): Promise<System> {
-  const { machines } = options;
+  const { machines, dataDir } = options;
+  if (typeof dataDir === 'string') checkOutsideBuild(dataDir);
   // The application's own folder may be read-only, and a new path bypasses the module cache of Node.js.
   const folder = await temporaryFolder();
   const url = pathToFileURL(writeBundleFile(folder.path, machines, machines.bundle.code)).href;
@@ -106,6 +107,17 @@ async function openBundle<Options extends BundledOptions, System extends AnySyst
     if (isSynodError(error) && error.message.includes(url))
       error.message = `${error.message.replace(url, machines.href)}. ${KEEP_EXTERNAL}`;
     throw error;
+  }
+}
+
+/** The standalone server of Next.js changes to a folder within the build's output, so a relative path leads there. */
+function checkOutsideBuild(dataDir: string): void {
+  for (let folder = resolve(dataDir); folder !== dirname(folder); folder = dirname(folder)) {
+    if (!existsSync(join(folder, 'BUILD_ID'))) continue;
+    const message =
+      `dataDir: ${resolve(dataDir)} is inside ${folder}, which the next build of Next.js deletes. ` +
+      'Use an absolute path outside it, and move any data there before you build';
+    throw new BadOptionError('dataDir', dataDir, '', message);
   }
 }
 
