@@ -114,19 +114,6 @@ export class FolderInUseError extends SynodError {
   }
 }
 
-/** A process warning: only process ids protect the data folder from a second process. */
-export class NoFileLockError extends SynodError {
-  constructor(folder: string, cause: unknown) {
-    super(
-      'SYNOD_NO_FILE_LOCK',
-      `the data folder ${folder} cannot be locked (${messageOf(cause).split('\n')[0]}). Synod checks process ids instead, so a ` +
-        'process in another container or on another host could open the folder too, and corrupt it. Use a local disk and a ' +
-        'platform that fs-native-extensions supports, such as Linux with glibc',
-      { cause },
-    );
-  }
-}
-
 /** The JavaScript runtime cannot run Synod's threads or storage. */
 export class UnsupportedRuntimeError extends SynodError {
   constructor(runtime: string, reason: string) {

@@ -3,7 +3,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { programNameIn } from '../../core/user-programs.ts';
-import { freshId } from '../../platform/real-time.ts';
+import { pause } from '../../core/world.ts';
+import { freshId, realClock } from '../../platform/real-time.ts';
 import { ensureSupportedRuntime } from '../../platform/runtime.ts';
 import {
   CorruptFolderError,
@@ -22,6 +23,9 @@ import {
 } from './cluster-file.ts';
 import { closeToOthers, flushNames, makeFolder, pathExists } from './files.ts';
 import { claimFolder, type FolderClaim, nameOfThisProcess } from './folder-lock.ts';
+import { RECORD_LEASE_MS } from './process-records.ts';
+
+const CLAIM_RETRY_MS = 250;
 
 /** Identifies the cluster that a data folder belongs to. */
 export interface ClusterIdentity {
@@ -48,7 +52,7 @@ export interface ClusterIdentity {
  * @throws an error from {@link diskErrorOf} if the disk fails.
  */
 export async function openDataFolder(directory: string, identity: ClusterIdentity): Promise<DataFolder> {
-  const { path, claimed } = claim(directory);
+  const { path, claimed } = await claim(directory);
   try {
     const known = readClusterFile(path) ?? initialize(path, identity);
     if (isOtherNode(known, identity))
@@ -206,7 +210,7 @@ const OPENED_TWICE =
   'That is this process, so open the system once and share it, or close it first. If a hot reload has evaluated ' +
   'the module again, use the plugin for Next.js or Vite, or restart the process at each change (docs/actors/toolchains.md#frameworks)';
 
-function claim(directory: string): { path: string; claimed: FolderClaim } {
+async function claim(directory: string): Promise<{ path: string; claimed: FolderClaim }> {
   ensureSupportedRuntime();
   let path = directory;
   let claimed: ReturnType<typeof claimFolder>;
@@ -214,6 +218,15 @@ function claim(directory: string): { path: string; claimed: FolderClaim } {
     makeFolder(directory);
     path = realpathSync(directory);
     claimed = claimFolder(path);
+    // A container that restarts after a kill must outwait the record of its predecessor.
+    for (
+      let waitedMs = 0;
+      'mayExpire' in claimed && waitedMs <= RECORD_LEASE_MS;
+      waitedMs += CLAIM_RETRY_MS
+    ) {
+      await pause(realClock, CLAIM_RETRY_MS);
+      claimed = claimFolder(path);
+    }
   } catch (cause) {
     throw diskErrorOf(path, cause);
   }

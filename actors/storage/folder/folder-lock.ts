@@ -1,10 +1,8 @@
 import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { dirname, join } from 'node:path';
-import { NoFileLockError } from '../../platform/thread-errors.ts';
-import { emitWarning } from '../../support/inert.ts';
+import { join } from 'node:path';
 import { lockFile } from './kernel-lock.ts';
-import { leaveRecord, recordedOwner, removeRecord } from './process-records.ts';
+import { leaveRecord, type Owner, recordedOwner, removeRecord } from './process-records.ts';
 
 /**
  * Names the process that has the folder open. The file counts only while it is locked, so it is ignored after
@@ -21,7 +19,7 @@ export interface FolderClaim {
  * Locks an existing folder. @returns the claim, or a description of the current owner. @throws file system
  * errors.
  */
-export function claimFolder(folder: string): FolderClaim | { readonly owner: string } {
+export function claimFolder(folder: string): FolderClaim | Owner {
   const path = join(folder, FILE);
   const lock = openLocked(path);
   if (lock === false) return { owner: ownerIn(path) };
@@ -85,8 +83,8 @@ function ownerIn(path: string): string {
 }
 
 /**
- * Opens and locks a file. @returns the descriptor, false if the file is already locked, or undefined, after a
- * process warning, if locks are not supported.
+ * Opens and locks a file. @returns the descriptor, false if the file is already locked, or undefined if locks are not
+ * supported.
  */
 function openLocked(path: string): number | false | undefined {
   for (;;) {
@@ -94,10 +92,7 @@ function openLocked(path: string): number | false | undefined {
     const isLocked = lockFile(file);
     if (isLocked === true && isAt(path, file)) return file;
     closeSync(file);
-    if (isLocked === false) return false;
-    if (isLocked === true) continue;
-    emitWarning(new NoFileLockError(dirname(path), isLocked.cause));
-    return undefined;
+    if (isLocked !== true) return isLocked;
   }
 }
 

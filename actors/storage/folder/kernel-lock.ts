@@ -27,17 +27,17 @@ let tryLock: TryLock | undefined;
 
 /**
  * Locks an open file until it is closed.
- * @returns false if the file is already locked, or the cause if the platform or file system does not support
+ * @returns false if the file is already locked, or undefined if the platform or file system does not support
  * locks.
  */
-export function lockFile(file: number): boolean | { readonly cause: unknown } {
+export function lockFile(file: number): boolean | undefined {
   // Deno would exit inside the native call.
   ensureSupportedRuntime();
   try {
     tryLock ??= loadPackage() ?? loadBinary();
     return tryLock(file, OFFSET, LENGTH);
   } catch (error) {
-    return isError(error) && 'code' in error && TAKEN.includes(String(error.code)) ? false : { cause: error };
+    return isError(error) && 'code' in error && TAKEN.includes(String(error.code)) ? false : undefined;
   }
 }
 

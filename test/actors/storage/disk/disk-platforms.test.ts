@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import fs, { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -6,13 +5,16 @@ import { keyBytes } from '../../../../actors/encoding/key-bytes.ts';
 import { recordOf } from '../../../../actors/encoding/packed-writes.ts';
 import { diskErrorOf, freeBytesOf } from '../../../../actors/storage/disk/disk-errors.ts';
 import { readCheckedJson, writeCheckedJson } from '../../../../actors/storage/folder/checked-json.ts';
+import { openDataFolder } from '../../../../actors/storage/folder/data-folder.ts';
 import { setAside } from '../../../../actors/storage/folder/files.ts';
-import { claimFolder } from '../../../../actors/storage/folder/folder-lock.ts';
+import { claimFolder, type FolderClaim } from '../../../../actors/storage/folder/folder-lock.ts';
+import { RECORD_LEASE_MS } from '../../../../actors/storage/folder/process-records.ts';
 import { LmdbFile } from '../../../../actors/storage/integrity/lmdb-file.ts';
 import { DATA_RECEIPT, readReceipt } from '../../../../actors/storage/integrity/receipt.ts';
 import { verifyRecords } from '../../../../actors/storage/integrity/verify-records.ts';
 import { Environment } from '../../../../actors/storage/lmdb/environment.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
+import { until } from '../../../until.ts';
 import { withFs } from '../changed-fs.ts';
 
 async function asOn<Result>(other: NodeJS.Platform, run: () => Result): Promise<Awaited<Result>> {
@@ -94,27 +96,48 @@ describe('storage on other platforms', () => {
     }
   });
 
-  it('warns with the cause if the kernel cannot lock a folder, and still rejects a second claim', async () => {
-    const warned = once(process, 'warning');
-    // The kernel rejects a lock on this descriptor, as it does on a file system without locks.
-    const unlockable = 2 ** 20;
-    const open = fs.openSync;
-    const close = fs.closeSync;
-    const claim = () =>
-      withFs(
+  describe('without kernel locks', () => {
+    const IDENTITY = { protocol: 'bench', nodes: ['a'] };
+    const foreignRecord = () => join(folder(), 'in-use-by-1-1234-another-boot');
+
+    function unlocked<Result>(run: () => Result): Promise<Awaited<Result>> {
+      // The kernel rejects a lock on this descriptor, as it does on a file system without locks.
+      const unlockable = 2 ** 20;
+      const { openSync: open, closeSync: close } = fs;
+      return withFs(
         {
           openSync: (path, ...others) =>
             String(path).endsWith('in-use.lock') ? unlockable : open(path, ...others),
           closeSync: (file) => (file === unlockable ? undefined : close(file)),
         },
-        async () => claimFolder(folder()),
+        async () => await run(),
       );
-    const first = await claim();
-    expect(await claim()).to.have.property('owner');
-    if ('release' in first) first.release();
-    const [warning] = await warned;
-    expect(warning).to.include({ code: 'SYNOD_NO_FILE_LOCK' });
-    expect(warning.message).to.include(folder()).and.include(warning.cause.message);
+    }
+
+    it('rejects a second claim, and renews the record of the first', async () => {
+      const first = (await unlocked(() => claimFolder(folder()))) as FolderClaim;
+      using _ = { [Symbol.dispose]: first.release };
+      expect(await unlocked(() => claimFolder(folder()))).to.have.property('owner');
+      const record = join(folder(), fs.readdirSync(folder()).find((name) => name.startsWith('in-use-by'))!);
+      fs.utimesSync(record, 0, 0);
+      await until(() => fs.statSync(record).mtimeMs > 0);
+    });
+
+    for (const content of ['another-container', 'locked'])
+      it(`rejects a claim beside the record of a process that it cannot see: ${content}`, async () => {
+        writeFileSync(foreignRecord(), content);
+        const claim = await unlocked(() => claimFolder(folder()));
+        expect(claim).to.have.property('owner').that.includes(foreignRecord());
+      });
+
+    it('opens a folder once the record of another container has expired', async () => {
+      writeFileSync(foreignRecord(), 'another-container');
+      const expiryMs = Date.now() + 300;
+      const renewed = new Date(expiryMs - RECORD_LEASE_MS);
+      fs.utimesSync(foreignRecord(), renewed, renewed);
+      await using _ = await unlocked(() => openDataFolder(folder(), IDENTITY));
+      expect([Date.now() >= expiryMs, existsSync(foreignRecord())]).to.deep.equal([true, false]);
+    });
   });
 
   it('verifies an LMDB file with a 32-bit layout', () => {
