@@ -88,6 +88,8 @@ export interface Host extends AsyncDisposable {
   readonly roster?:
     | { readonly cluster: string; readonly nodes: Readonly<Record<string, string>> }
     | undefined;
+  /** Random ids that the stored data keeps for good, also through a backup. Two systems are the same if they share one. */
+  readonly systemIds?: readonly string[] | undefined;
   /** Set while another cluster has replaced this one. */
   readonly replacement?: SynodError | undefined;
   /** True if all nodes run in other processes, and none of the reachable ones is connected to a majority. */

@@ -15,6 +15,11 @@ export class ClusterPin {
     return this.#roster;
   }
 
+  /** The ids of the nodes of the pinned cluster and of its ancestors. */
+  get nodeIds(): string[] {
+    return [...this.#ancestors, this.#roster].flatMap((roster) => Object.values(roster?.nodes ?? {}));
+  }
+
   /** Pins the cluster, or merges new information into the pinned roster. */
   pin({ roster, restoredFrom }: Pick<Standing, 'roster' | 'restoredFrom'>): void {
     if (this.#roster === undefined && restoredFrom !== undefined) this.#ancestors.push(restoredFrom);

@@ -302,7 +302,7 @@ export class Cluster extends NodeGroup {
    * Writes a backup of all data to a file while the cluster keeps running. The backup reflects a single log
    * position, and includes every operation that was acknowledged before this call. An earlier backup is
    * replaced only when the new one is complete. Use `restoreBackup` to create a new cluster from the file.
-   * @throws BadOptionError if `file` is not a usable path, is among a data folder's own files, or is another kind of file.
+   * @throws BadOptionError if `file` is not a usable path, is among a data folder's own files, or has anything but a backup of this cluster.
    * @throws TimeoutError or NoQuorumError if the nodes do not respond, or a disk error if the file cannot be
    * written.
    * @example
@@ -329,6 +329,7 @@ export class Cluster extends NodeGroup {
         protocol: this.protocol,
         time,
         source: this.host.roster,
+        systemIds: this.host.systemIds,
         signal,
         timeoutMs,
       });

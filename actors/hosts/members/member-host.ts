@@ -69,6 +69,10 @@ export class MemberHost implements Host {
     return this.#remote.pin.roster;
   }
 
+  get systemIds(): readonly string[] {
+    return this.#remote.pin.nodeIds;
+  }
+
   get replacement(): SynodError | undefined {
     return this.#remote.replacement;
   }

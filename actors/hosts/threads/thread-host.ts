@@ -24,7 +24,7 @@ import {
   type PreparedNode,
   type Repair,
 } from '../../storage/disk/node-storage.ts';
-import { folderNameOf } from '../../storage/folder/cluster-file.ts';
+import { folderNameOf, readClusterFile, systemIdsOf } from '../../storage/folder/cluster-file.ts';
 import { BadOptionError, ClosedError, NodeDiedError, NoSuchNodeError } from '../../support/errors.ts';
 import { isolatedCallback } from '../../support/isolated-callback.ts';
 import { checkOptions } from '../../support/options.ts';
@@ -164,6 +164,12 @@ export class ThreadHost implements Host {
 
   get removedNodes(): readonly string[] {
     return this.#storage?.removedNodes ?? [];
+  }
+
+  get systemIds(): readonly string[] | undefined {
+    const { dataDir } = this.#options;
+    const file = dataDir === undefined ? undefined : readClusterFile(dataDir);
+    return file && systemIdsOf(file);
   }
 
   async open(): Promise<void> {

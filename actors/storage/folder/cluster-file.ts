@@ -32,6 +32,8 @@ export interface ClusterFile {
   readonly nodes: readonly string[];
   /** The cluster's id. */
   readonly cluster: string;
+  /** The id of the system from whose backup the folder was restored. */
+  readonly restoredFrom?: string;
   /** The current members. */
   readonly members: readonly string[];
   /** Members that were removed. */
@@ -79,8 +81,14 @@ export function readClusterFile(path: string): ClusterFile | undefined {
   if (!isClusterFile(completed)) throw new CorruptFolderError(path, `its ${FILE} is incomplete`);
   if (checksum === 'invalid' || (checksum === 'missing' && formatVersion >= 6))
     throw checksumError(join(path, FILE));
-  const { protocol, nodes, cluster, members, former, ran, lost, incarnations } = completed;
-  return { formatVersion, protocol, nodes, cluster, members, former, ran, lost, incarnations };
+  const { protocol, nodes, cluster, members, former, ran, lost, incarnations, restoredFrom } = completed;
+  const known = { formatVersion, protocol, nodes, cluster, members, former, ran, lost, incarnations };
+  return restoredFrom === undefined ? known : { ...known, restoredFrom };
+}
+
+/** Returns the ids by which the backups of a folder are recognized. */
+export function systemIdsOf({ cluster, restoredFrom }: ClusterFile): string[] {
+  return [restoredFrom ?? cluster];
 }
 
 /**

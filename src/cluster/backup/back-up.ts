@@ -19,7 +19,7 @@ export async function backUp(
   file: string,
   gateway: Gateway,
   nodes: readonly string[],
-  { protocol, time, source, signal, timeoutMs }: Omit<ClusterHeader, 'position'> & BackupLimits,
+  { protocol, time, source, systemIds, signal, timeoutMs }: Omit<ClusterHeader, 'position'> & BackupLimits,
 ): Promise<BackupDescription | undefined> {
   for (const node of nodes) {
     throwIfAborted(signal, 'backup');
@@ -29,7 +29,7 @@ export async function backUp(
       const description = { protocol, position: (first as SnapshotChunk).index, time };
       await writeBackup(
         file,
-        { ...description, source },
+        { ...description, source, systemIds },
         startingWith(first as SnapshotChunk, pieces),
         signal,
       );

@@ -47,13 +47,18 @@ export interface BackupDescription {
   readonly time: string;
 }
 
-export interface ClusterHeader extends BackupDescription {
+interface SystemHeader {
+  /** Identifies the system that was backed up, as `Host.systemIds` does. Missing before format 17, or if the system has no id. */
+  readonly systemIds?: readonly string[] | undefined;
+}
+
+export interface ClusterHeader extends BackupDescription, SystemHeader {
   /** The cluster that was backed up, if it ran in several processes. */
   readonly source?: Roster | undefined;
 }
 
 /** The header of a backup of an actor system without replication. */
-export interface ThreadsHeader extends Pick<BackupDescription, 'time'> {
+export interface ThreadsHeader extends Pick<BackupDescription, 'time'>, SystemHeader {
   /** The number of journals: one for each thread, or for each shard on PostgreSQL. */
   readonly threads: number;
   readonly backend?: 'postgres';
@@ -83,7 +88,7 @@ export interface Source extends BackupSource {
 
 /**
  * Writes a backup to a temporary file and then renames it, so that `path` never holds a partial backup.
- * Replaces an existing file.
+ * @throws BadOptionError if `path` has the backup of another system.
  */
 export async function writeBackup(
   path: string,
@@ -92,6 +97,7 @@ export async function writeBackup(
   signal?: AbortSignal,
   keyring?: Keyring,
 ): Promise<void> {
+  await checkSameSystem(path, description);
   const { draft, file } = await openDraft(path);
   try {
     const hash = createHash('sha256');
@@ -125,6 +131,26 @@ export async function writeBackup(
     await rm(draft, { force: true });
     throw fileError(path, error, 'write');
   }
+}
+
+async function checkSameSystem(path: string, { systemIds = [] }: BackupHeader): Promise<void> {
+  const stored = await readHeader(path);
+  const theirs = stored?.systemIds ?? [];
+  if (systemIds.length === 0 || theirs.length === 0 || theirs.some((id) => systemIds.includes(id))) return;
+  const message =
+    `file: ${path} is a backup of another system, from ${stored!.time}, so it was not replaced. ` +
+    'Choose another path, or delete the file';
+  throw new BadOptionError('file', path, '', message);
+}
+
+/** Returns the header without verifying the backup, or undefined if the file is missing or its header is unreadable. */
+async function readHeader(path: string): Promise<BackupHeader | undefined> {
+  try {
+    for await (const frame of framesOf(path, {})) return JSON.parse(Buffer.from(frame).toString());
+  } catch {
+    // Such a file cannot be restored either.
+  }
+  return undefined;
 }
 
 function contextOf(header: Buffer, position: number): string {

@@ -9,7 +9,11 @@ import {
 } from '../../../actors/network/identity/member-record.ts';
 import { clusterIdOf, type Roster, sortedNames } from '../../../actors/network/identity/roster.ts';
 import { DiskStorage } from '../../../actors/storage/disk/disk-storage.ts';
-import { folderNameOf } from '../../../actors/storage/folder/cluster-file.ts';
+import {
+  folderNameOf,
+  readClusterFile,
+  writeClusterFile,
+} from '../../../actors/storage/folder/cluster-file.ts';
 import { flushNames, makeFolder, pathExists, renameWithRetry } from '../../../actors/storage/folder/files.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { BulkWriter } from '../../../actors/storage/lmdb/bulk-writer.ts';
@@ -152,7 +156,7 @@ export async function restoreFolder(options: RestoreOptions, actors: ActorBackup
   const threads = options.threads ?? (clusterOption ? undefined : threadsOf(header));
   if (threads !== undefined) {
     const names = numbered(threads);
-    await createFolder(folder, names, options.signal, (draft) =>
+    await createFolder(folder, names, header, options.signal, (draft) =>
       writeNodes(draft, { protocol: actors.protocol, nodes: names }, ({ journals }) =>
         fillThreads(actors.shardWritesOf(source, threads), journals),
       ),
@@ -161,7 +165,7 @@ export async function restoreFolder(options: RestoreOptions, actors: ActorBackup
   }
   const { protocol = description.protocol } = options;
   const own = node === undefined ? all : [String(node)];
-  await createFolder(folder, own, options.signal, async (draft) => {
+  await createFolder(folder, own, header, options.signal, async (draft) => {
     const beginning = PROTOCOLS[protocol].beginAfter(description.position, all);
     await writeNodes(draft, { protocol, nodes: own }, (writers) =>
       fillReplicas(source, actors, beginning, writers),
@@ -229,6 +233,7 @@ async function fillReplicas(
 async function createFolder(
   folder: string,
   nodes: readonly string[],
+  { systemIds: [restoredFrom] = [] }: BackupHeader,
   signal: AbortSignal | undefined,
   write: (draft: string) => Promise<void>,
 ): Promise<void> {
@@ -248,6 +253,7 @@ async function createFolder(
   await removeDraft();
   try {
     await write(draft);
+    if (restoredFrom !== undefined) writeClusterFile(draft, { ...readClusterFile(draft)!, restoredFrom });
     throwIfAborted(signal, 'restore');
     for (const name of names) renameWithRetry(join(draft, name), join(folder, name));
     flushNames(folder);

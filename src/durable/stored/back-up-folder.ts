@@ -1,5 +1,5 @@
 import { timeMs } from '../../../actors/platform/real-time.ts';
-import { readClusterFile } from '../../../actors/storage/folder/cluster-file.ts';
+import { readClusterFile, systemIdsOf } from '../../../actors/storage/folder/cluster-file.ts';
 import type { JournalKey, JournalView } from '../../../actors/storage/journal.ts';
 import { type ThreadPage, writeBackup } from '../../cluster/backup/backup-file.ts';
 import { checkTarget } from '../../cluster/backup/backup-target.ts';
@@ -26,7 +26,8 @@ export async function backUpFolder(folder: string, file: string, options: CopyOp
   const time = new Date(timeMs()).toISOString();
   await using copy = await FolderCopy.open(folder, cluster, 'refuse', options);
   const journals = copy.nodes.map(({ journal }) => journal);
-  await writeBackup(file, { threads: journals.length, time }, pagesOf(journals), options.signal);
+  const header = { threads: journals.length, time, systemIds: systemIdsOf(cluster) };
+  await writeBackup(file, header, pagesOf(journals), options.signal);
   return { time };
 }
 

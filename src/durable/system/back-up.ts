@@ -1,3 +1,4 @@
+import type { Host } from '../../../actors/core/host.ts';
 import { timeMs } from '../../../actors/platform/real-time.ts';
 import { checkOption, required, text } from '../../../actors/support/options.ts';
 import { writeBackup } from '../../cluster/backup/backup-file.ts';
@@ -29,7 +30,7 @@ export interface Backups {
    *
    * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system is in memory.
    * @throws PostgresError if the database cannot be read, or does not respond within `timeoutMs`.
-   * @throws BadOptionError if `file` is not a usable path, is among a data folder's own files, or is another kind of file.
+   * @throws BadOptionError if `file` is not a usable path, is among a data folder's own files, or has anything but a backup of this system.
    * @throws TimeoutError if a thread stays down, or NoQuorumError if a majority of the nodes does.
    * @throws GivenUpError if `signal` is aborted, or a disk error if the file cannot be written.
    *
@@ -41,13 +42,17 @@ export interface Backups {
 }
 
 /** Writes a backup of shards that each have their own journal. */
-export function backUpShards(link: ShardsLink, file: string, options?: BackUpOptions): Promise<ActorBackup> {
+export function backUpShards(
+  link: ShardsLink & Pick<Host, 'systemIds'>,
+  file: string,
+  options?: BackUpOptions,
+): Promise<ActorBackup> {
   return link.calls.run('the backup', async () => {
     checkOption(required(text), file, 'file');
     const limits = limitsOf(options);
     checkTarget(file);
     const time = new Date(timeMs()).toISOString();
-    const header = { threads: link.gateway.nodes.length, time };
+    const header = { threads: link.gateway.nodes.length, time, systemIds: link.systemIds };
     await readShards(link, limits, (pages) => writeBackup(file, header, pages, limits.signal));
     return { time };
   });

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { createActorSystem, createCluster, kv } from 'synod';
+import { createActorSystem, createCluster, kv, restoreBackup } from 'synod';
 import { rejectionOf } from '../../errors.ts';
 import { MACHINES } from './actors/shop.ts';
 import { Workplace } from './synod-process.ts';
@@ -46,5 +46,33 @@ describe('an output whose path names a file of another kind', () => {
       for (const _ of ['first', 'again']) await source.backUp(join(workplace.path, name));
     }
     expect(readFileSync(notes, 'utf8')).to.equal(NOTES);
+  });
+
+  it('includes the backup of another system, unless the system was restored from it', async () => {
+    using workplace = new Workplace();
+    const at = (name: string) => join(workplace.path, name);
+    const openers = {
+      cluster: (dataDir: string) => createCluster({ protocol: 'raft', nodes: 1, application: kv, dataDir }),
+      system: (dataDir: string) => createActorSystem({ machines: MACHINES, threads: 1, dataDir }),
+    };
+    for (const [kind, open] of Object.entries(openers)) {
+      const backUp = async (folder: string) => {
+        await using source = await open(at(`${kind} ${folder}`));
+        await source.backUp(at(kind));
+      };
+      await backUp('original');
+      const before = readFileSync(at(kind));
+      expect((await rejectionOf(backUp('other'))).message).to.include('is a backup of another system');
+      expect(readFileSync(at(kind))).to.deep.equal(before);
+      await restoreBackup({
+        file: at(kind),
+        dataDir: at(`${kind} restored`),
+        ...(kind === 'cluster' && { nodes: 1 }),
+      });
+      for (const folder of ['restored', 'restored']) await backUp(folder);
+    }
+    const statusOf = async (folder: string) =>
+      (await workplace.run(['backup', '--data', at(folder), at('system')])).status;
+    expect([await statusOf('system other'), await statusOf('system original')]).to.deep.equal([2, 0]);
   });
 });

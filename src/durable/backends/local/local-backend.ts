@@ -48,7 +48,11 @@ export class LocalBackend extends NodeGroup implements Backend<ActorSystemStatus
   }
 
   backUp(file: string, options: BackUpOptions | undefined): Promise<ActorBackup> {
-    return backUpShards({ gateway: this.gateway, calls: this.calls }, file, options);
+    return backUpShards(
+      { gateway: this.gateway, calls: this.calls, systemIds: this.host.systemIds },
+      file,
+      options,
+    );
   }
 
   override close(): Promise<void> {

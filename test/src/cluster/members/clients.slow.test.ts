@@ -44,9 +44,11 @@ describe('a client of a multi-host cluster', () => {
     await store.put('shape', 'round');
     expect(warnings).to.include('SYNOD_CLUSTER_RESTORED');
     expect(cluster.id).to.equal((await restored.joined).id);
+    await (await restored.joined).backUp(hosts.path('backup'));
     await restored.stop();
 
-    await hosts.start(0, { dataDir: hosts.path('empty') }).joined;
+    const stranger = await hosts.start(0, { dataDir: hosts.path('empty') }).joined;
+    expect(await codeOf(stranger.backUp(hosts.path('backup')))).to.equal('SYNOD_BAD_OPTION');
     let code: string | undefined;
     do code = await codeOf(store.get('colour', { timeoutMs: 500 }));
     while (code === 'SYNOD_NO_QUORUM');

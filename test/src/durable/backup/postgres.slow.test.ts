@@ -64,6 +64,16 @@ describe('backups of an actor system on PostgreSQL', () => {
     server().query(`${schemaSql(schema, 2)};
       CREATE OR REPLACE FUNCTION ${schema}.configure(is_durable boolean) RETURNS void LANGUAGE sql AS ''`);
 
+  it('do not replace the backup of another schema', async () => {
+    const file = newPath();
+    await using first = await open(newTarget(1));
+    await using second = await open(newTarget(1));
+    for (const _ of ['first', 'again']) await first.backUp(file, PATIENT);
+    expect((await rejectionOf(second.backUp(file, PATIENT))).message).to.include(
+      'a backup of another system',
+    );
+  });
+
   it('preserves all actors from a folder to PostgreSQL, to a cluster, to PostgreSQL and to a folder', async () => {
     const [keys, file, replicated, last] = [newPath(), newPath(), newPath(), newPath()];
     let facts: object;

@@ -42,7 +42,10 @@ describe('the migration of a PostgreSQL schema', () => {
       const dumpOf = async (sql: string): Promise<string[]> => {
         await server().query(`DROP SCHEMA synod CASCADE; ${sql}`);
         const dump = await server().run('pg_dump', '--schema-only', server().url);
-        return dump.replaceAll(/^\s*(--|\\).*\n/gm, '').split(/^(?=CREATE|ALTER)/m);
+        return dump
+          .replace(/'system [\da-f-]{36}'/, "'system ID'")
+          .replaceAll(/^\s*(--|\\).*\n/gm, '')
+          .split(/^(?=CREATE|ALTER)/m);
       };
       const migrated = await dumpOf(released(version) + migrationSql('synod'));
       const isEarlierWrite = (text: string) => /synod\.write\(/.test(text) && !text.includes('table_epoch');

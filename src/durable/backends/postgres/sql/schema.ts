@@ -88,7 +88,7 @@ export function schemaSql(schema: string, shards: number): string {
 -- Unlike IF NOT EXISTS, this needs no privilege on the database if the schema exists.
 DO $$ BEGIN IF to_regnamespace('${name}') IS NULL THEN CREATE SCHEMA ${name}; END IF; END $$;
 
-${[tables(name, shards), forApplications(name), forMembers(name), additions(name), revisions(name)].join('\n')}`;
+${[tables(name, shards), forApplications(name), forMembers(name), additions(name), revisions(name), systemIdSql(name)].join('\n')}`;
 }
 
 /** Returns the SQL that brings a schema to the current version and revision. It does nothing to a later one. */
@@ -127,7 +127,7 @@ IF old_members IS NOT NULL THEN
     DETAIL = format('A process that was killed counts until its lease ends, so wait %s s.', lease_s);
 END IF;
 UPDATE ${name}.settings SET version = ${SCHEMA_VERSION};
-END $migration$;
+${systemIdSql(name)}END $migration$;
 `;
 }
 
@@ -160,6 +160,29 @@ export function lacksRevision(schema: string): string {
 export function revisionOf(schema: string): string {
   const comment = `obj_description('${quoted(schema)}.settings'::regclass, 'pg_class')`;
   return `coalesce(substring(${comment} FROM '^revision ([0-9]+)$')::integer, 0)`;
+}
+
+/**
+ * Returns the SQL that stores the id by which the schema's backups are recognized. It does nothing if the role does not own
+ * the tables. The id is in a comment, for the same reasons as the revision.
+ * @param id Defaults to a random id.
+ */
+export function systemIdSql(s: string, id?: string): string {
+  const value =
+    id === undefined
+      ? 'gen_random_uuid()'
+      : `convert_from(decode('${Buffer.from(id).toString('hex')}', 'hex'), 'UTF8')`;
+  return `DO $system$ BEGIN
+IF (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = '${s}.releases'::regclass) THEN
+  EXECUTE format('COMMENT ON TABLE ${s}.releases IS %L', 'system ' || ${value});
+END IF;
+END $system$;
+`;
+}
+
+/** Returns an SQL expression, which is null if the schema has no id. */
+export function systemIdOf(s: string): string {
+  return `substring(obj_description('${s}.releases'::regclass, 'pg_class') FROM '^system (.+)$')`;
 }
 
 /** Returns the changes of all revisions, other than those to routines. Each can be repeated. */

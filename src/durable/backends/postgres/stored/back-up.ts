@@ -51,7 +51,8 @@ export async function backUpSchema(
     const current = settings.encryption?.current ?? snapshot.keyName;
     const keyring =
       current === undefined ? undefined : new Keyring({ keys: settings.encryption!.keys, current });
-    const header = { threads: snapshot.shards, time, backend: 'postgres' } as const;
+    const systemIds = await snapshot.systemIds();
+    const header = { threads: snapshot.shards, time, systemIds, backend: 'postgres' } as const;
     await writeBackup(file, header, pagesOf(snapshot, options, validator), options.signal, keyring);
     return { time };
   } catch (error) {

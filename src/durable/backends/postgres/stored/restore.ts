@@ -21,7 +21,7 @@ import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings, type PostgresTarget, postgresSettings } from '../options.ts';
 import { byteaArray } from '../sql/bytea-array.ts';
 import { DUPLICATES, findSchema, migrateSchema } from '../sql/open-schema.ts';
-import { schemaSql } from '../sql/schema.ts';
+import { schemaSql, systemIdSql } from '../sql/schema.ts';
 import { Transaction } from './transaction.ts';
 
 /** Options for restoring a backup to PostgreSQL. */
@@ -63,6 +63,8 @@ export async function restoreSchema(options: RestorePostgresOptions): Promise<Re
     );
     for await (const writes of shardWritesOf(source, shards, notActorsError))
       await insert(transaction, cipher, writes);
+    const [id] = header.systemIds ?? [];
+    if (id !== undefined) await transaction.query(systemIdSql(transaction.schema, id));
     await transaction.commit().catch(explainCommit);
     return { time: header.time, shards };
   } catch (error) {

@@ -8,6 +8,7 @@ import type { PostgresSettings } from '../options.ts';
 import { pagesOf } from '../sql/maintenance.ts';
 import { findSchema, noSchemaError } from '../sql/open-schema.ts';
 import { inboxRows } from '../sql/read-inboxes.ts';
+import { systemIdOf } from '../sql/schema.ts';
 import { decodable, findUndecodable, IS_UNDECODABLE } from '../sql/undecodable-rows.ts';
 import { Transaction, type TransactionLimits } from './transaction.ts';
 
@@ -50,6 +51,11 @@ export class Snapshot implements AsyncDisposable {
   /** Returns whether the server is a standby, which may lack the latest commits. */
   async isOfStandby(): Promise<boolean> {
     return (await this.#transaction.query('SELECT WHERE pg_is_in_recovery()')).length > 0;
+  }
+
+  async systemIds(): Promise<string[]> {
+    const select = `SELECT ${systemIdOf(this.#transaction.schema)} AS id`;
+    return (await this.#transaction.query<{ id: string | null }>(select)).flatMap(({ id }) => id ?? []);
   }
 
   /** Returns whether the inbox has rows from the SQL functions, to which no schema has been applied yet. */
