@@ -139,8 +139,9 @@ export interface ActorSettings extends CallerSettings {
    */
   readonly history?: Partial<HistorySettings> | boolean;
   /**
-   * Keeps each actor's last `eventsMax` emitted events, at most 100,000, for `actor.events()`. By default, none are
-   * kept.
+   * Keeps each actor's last `eventsMax` emitted events, at most 100,000, for `actor.events()`. The value is stored
+   * with the actors, and stays in effect if you omit the option later. `false` turns it off, and deletes an actor's stored
+   * events when that actor next runs. A new system keeps none.
    */
   readonly emitted?: EmittedSettings | false;
   /** Removes finished and failed actors, and idempotency keys, after some time. By default, all actors are kept. */
@@ -155,14 +156,18 @@ export interface ActorSettings extends CallerSettings {
   readonly perProcess?: ProcessLimits;
 }
 
-export interface ResolvedSettings extends Required<ActorSettings> {
+export interface ResolvedSettings extends Required<Omit<ActorSettings, 'emitted'>> {
+  /** Undefined leaves the stored value in effect. */
+  readonly emitted?: EmittedSettings | false;
   readonly supervision: Supervision;
   readonly history: HistorySettings | false;
   readonly retention: RetentionSettings;
 }
 
+export const EMITTED_EVENTS_MAX = 100_000;
+
 const HISTORY_OPTIONS = optionsOf<HistorySettings>({ eventsMax: whole(1, 10_000), payloads: flag });
-const EMITTED_OPTIONS = optionsOf<EmittedSettings>({ eventsMax: required(whole(1, 100_000)) });
+const EMITTED_OPTIONS = optionsOf<EmittedSettings>({ eventsMax: required(whole(1, EMITTED_EVENTS_MAX)) });
 const RETENTION_MS = milliseconds(0, Number.POSITIVE_INFINITY);
 
 export const CALLER_RULES: Rules<CallerSettings> = { strictData: flag };
@@ -256,7 +261,7 @@ export function actorSettings({
   hungMs = 30_000,
   closeGraceMs = 2000,
   history = true,
-  emitted = false,
+  emitted,
   retention,
   perProcess = {},
   ...others
@@ -270,7 +275,7 @@ export function actorSettings({
     hungMs,
     closeGraceMs,
     history: history !== false && withDefaults(HISTORY, history === true ? undefined : history),
-    emitted,
+    ...(emitted !== undefined && { emitted }),
     retention: withDefaults(RETENTION, retention),
     perProcess,
   };

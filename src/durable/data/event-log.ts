@@ -53,3 +53,13 @@ export function logWrite(actor: ActorKey, log: EventLog): JournalWrite {
 export function readOffsetFloor(journal: JournalView): number {
   return readValue<number>(journal.get([TABLES.offsetFloor])) ?? 0;
 }
+
+/** Returns undefined unless the `emitted` option has been stored. 0 stands for `false`. */
+export function readEmittedMax(journal: JournalView): number | undefined {
+  return readValue<number>(journal.get([TABLES.emittedMax]));
+}
+
+export function hasEventLogs(journal: JournalView): boolean {
+  for (const _ of journal.range([TABLES.emitted])) return true;
+  return false;
+}

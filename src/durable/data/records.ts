@@ -31,6 +31,8 @@ export const TABLES = {
   discarded: 'rip',
   /** `[]`: an offset above those of all deleted logs. */
   offsetFloor: 'offsetFloor',
+  /** `[]`: the `eventsMax` of the last `emitted` option, or 0 for `false`. */
+  emittedMax: 'emittedMax',
   /** `[machine, id]`: the actor's `Summary`. */
   summary: 'is',
   /** `[group]`: the machine, status, state and number of the actors in a group. */

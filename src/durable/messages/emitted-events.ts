@@ -62,7 +62,7 @@ export type EventPage =
       readonly status: 'active' | 'done' | 'error';
       readonly error: Uint8Array | undefined;
     }
-  /** `gone`: the events after the cursor are not kept. `disabled`: the shard lacks the `emitted` option. */
+  /** `gone`: the events after the cursor are not kept. `disabled`: the shard keeps no events. */
   | { readonly kind: 'gone' | 'absent' | 'disabled' };
 
 export const EVENT_READ: Format<EventRead> = tupleOf<EventRead>({

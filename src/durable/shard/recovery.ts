@@ -1,5 +1,6 @@
 import type { ProgramContext } from '../../../actors/core/program.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { hasEventLogs, readEmittedMax } from '../data/event-log.ts';
 import { convertFormat4 } from '../data/migrations/format-4.ts';
 import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
 import { TABLES } from '../data/records.ts';
@@ -40,6 +41,7 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.quotaEpoch],
   [TABLES.partitions],
   [TABLES.offsetFloor],
+  [TABLES.emittedMax],
   [TABLES.runs],
   [TABLES.unmeasured],
   [TABLES.sessionCounters, 'client'],
@@ -65,6 +67,7 @@ export function canRecover(
   const hasFirstActor = reads.isReady(() => records.isEmpty(), 1);
   const hasOldestKey = reads.isReady(() => keyTimesIn(journal).next(), 1);
   const hasOldestRate = reads.isReady(() => firstRateDueMs(journal), 1);
+  const hasFirstLog = reads.isReady(() => readEmittedMax(journal) ?? hasEventLogs(journal), 1);
   const probe = (): void => {
     convertFormat4(journal);
     for (const table of RECOVERED_TABLES) Array.from(journal.range([table]));
@@ -78,7 +81,7 @@ export function canRecover(
       if (hash !== undefined) journal.get([TABLES.key, hash]);
     }
   };
-  const hasFirstRecords = hasFirstActor && hasOldestKey && hasOldestRate;
+  const hasFirstRecords = hasFirstActor && hasOldestKey && hasOldestRate && hasFirstLog;
   return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasMail && hasFirstRecords;
 }
 

@@ -8,6 +8,7 @@ import type { ShardOptions } from './assembly/setup.ts';
 import { beginRun } from './probation/records.ts';
 import { canRecover, raiseLevel, upgradeJournal } from './recovery.ts';
 import { Shard } from './shard.ts';
+import { openEventLogs } from './state/event-logs.ts';
 import { StoredMail } from './state/stored-mail.ts';
 import { Reads } from './storage/reads.ts';
 
@@ -84,7 +85,11 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
       if (context.isReading && !reads.isLoading) options.clock.after(0, options.wake);
       if (context.isReading) return [];
       const writes = backend.isDurable
-        ? [...raiseLevel(reads.journal, options.raiseFormat), ...upgradeJournal(reads.journal, nodes)]
+        ? [
+            ...raiseLevel(reads.journal, options.raiseFormat),
+            ...upgradeJournal(reads.journal, nodes),
+            ...openEventLogs(reads.journal, options),
+          ]
         : [];
       if (backend.probation)
         writes.push(

@@ -8,12 +8,13 @@ export type RecordingFor = (actor: ManagedActor) => Recording;
 
 /** Returns the function that creates the settings of each new activation, unless the `emitted` option is off. */
 export function recordingsOf(
-  { emitted, resultsWaitMs }: ShardSettings,
+  { resultsWaitMs }: ShardSettings,
+  eventsMax: number | undefined,
   nonce: string,
 ): RecordingFor | undefined {
-  if (emitted === false) return undefined;
+  if (eventsMax === undefined) return undefined;
   return ({ execution: { activation } }) => ({
-    eventsMax: emitted.eventsMax,
+    eventsMax,
     batchMs: resultsWaitMs ?? BATCH_MS,
     run: `${nonce}.${activation!.toString(36)}`,
   });

@@ -30,7 +30,7 @@ export function assembleActivations({ options, listener, later }: Setup, parts: 
   const monitor = new Monitor({ node, tracer, inspection });
   const watchers = new Watchers(directory, replies, outgoing);
   const mailboxes = new Mailboxes({ entries, replies, transaction, durability, reads, outgoing });
-  const recordingFor = recordingsOf(settings, nonce);
+  const recordingFor = recordingsOf(settings, eventsMax, nonce);
   const suspects = backend.probation && new Suspects(journal, transaction);
   const probation: Probation | undefined =
     backend.probation &&

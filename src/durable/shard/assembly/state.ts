@@ -1,7 +1,7 @@
 import { ActorIndex } from '../state/actor-index.ts';
 import { ActorRows } from '../state/actor-rows.ts';
 import { Directory } from '../state/directory.ts';
-import { EventLogs } from '../state/event-logs.ts';
+import { EventLogs, emittedMaxOf } from '../state/event-logs.ts';
 import { Histories } from '../state/histories.ts';
 import { MailboxEntries } from '../state/mailbox-entries.ts';
 import { IndexRepair } from '../state/migrations/index-repair.ts';
@@ -39,7 +39,7 @@ export function assembleState({ options }: Setup, parts: WithStorage) {
     timeMs,
   });
   const histories = new Histories({ history: settings.history, durability }, timeMs);
-  const eventsMax = settings.emitted === false ? undefined : settings.emitted.eventsMax;
+  const eventsMax = emittedMaxOf(journal, settings) || undefined;
   const logs = new EventLogs({ journal, transaction, clock, eventsMax, durability, nonce });
   const directory = new Directory({
     logs,

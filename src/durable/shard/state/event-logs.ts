@@ -1,10 +1,20 @@
-import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../../machines/shared/queue.ts';
 import { actorKeyIn } from '../../data/actor-record.ts';
-import { type EventLog, eventKey, HEAD, logWrite, readLog, readOffsetFloor } from '../../data/event-log.ts';
+import {
+  type EventLog,
+  eventKey,
+  HEAD,
+  hasEventLogs,
+  logWrite,
+  readEmittedMax,
+  readLog,
+  readOffsetFloor,
+} from '../../data/event-log.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { bytesOfEmit, type EmitBatch, PACKED_EMIT } from '../../messages/emitted-events.ts';
+import { EMITTED_EVENTS_MAX, type ResolvedSettings } from '../../settings.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { ShardJournal } from '../storage/reads.ts';
@@ -20,7 +30,7 @@ interface EventLogsOptions {
   readonly journal: ShardJournal;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
-  /** Undefined without the `emitted` option. See {@link EventLogs.noteMacrostep} for the logs of earlier runs. */
+  /** Undefined if the shard keeps no events. See {@link EventLogs.noteMacrostep} for the logs of earlier runs. */
   readonly eventsMax: number | undefined;
   readonly durability: Durability;
   /** Unique across all runs of all shards. */
@@ -32,6 +42,26 @@ interface Discarded {
   readonly actor: ActorKey;
   first: number;
   readonly last: number;
+}
+
+interface Opening {
+  readonly settings: Pick<ResolvedSettings, 'emitted'>;
+}
+
+/** Returns the number of events that each actor keeps, or 0 if the shard keeps none. */
+export function emittedMaxOf(journal: JournalView, { emitted }: Opening['settings']): number {
+  if (emitted === undefined) return readEmittedMax(journal) ?? 0;
+  return emitted === false ? 0 : emitted.eventsMax;
+}
+
+/** Returns the writes with which a starting shard stores its `emitted` option. */
+export function openEventLogs(journal: JournalView, { settings }: Opening): JournalWrite[] {
+  const stored = readEmittedMax(journal);
+  // Older data has logs without their limit. Any limit below the highest could delete events.
+  const isLimitUnknown = stored === undefined && hasEventLogs(journal);
+  if (isLimitUnknown && settings.emitted === undefined) return [put([TABLES.emittedMax], EMITTED_EVENTS_MAX)];
+  const eventsMax = emittedMaxOf(journal, settings);
+  return isLimitUnknown || eventsMax !== (stored ?? 0) ? [put([TABLES.emittedMax], eventsMax)] : [];
 }
 
 /** Assigns offsets to the events that actors emit, and stores the latest ones of each actor. */

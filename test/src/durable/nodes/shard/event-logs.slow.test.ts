@@ -200,7 +200,7 @@ describe('the log of emitted events', () => {
       ),
       reshard.finish(0),
     ];
-    await using target = await ShardWorld.start({ shards: 2, emitted: { eventsMax: 1000 }, idleMs: 5000 });
+    await using target = await ShardWorld.start({ shards: 2, idleMs: 5000 });
     for (const shard of [0, 1])
       await rewrite(
         target,
@@ -245,7 +245,40 @@ describe('the log of emitted events', () => {
     expect(world.recordsIn(TABLES.emitted)).to.equal(2);
   });
 
-  it('does not continue a log after its actor has run without the option', async () => {
+  for (const [data, isKept, count] of [
+    ['its stored limit', (_: unknown) => true, 3],
+    ['older data, which has no stored limit', (table: unknown) => table !== TABLES.emittedMax, 4],
+  ] as const)
+    it(`continues a log without the option, from ${data}`, async () => {
+      await using first = await answering({ emitted: { eventsMax: 3 } });
+      await first.emit('a', 'b', 'c');
+      await using second = await ShardWorld.start({ instruments: [loadingOnDemand(1, { delayMsMax: 5 })] });
+      await rewrite(
+        second,
+        recordsToCopy(first).filter(({ key }) => isKept(key[0])),
+      );
+      const actor: Chat = second.system.get('chat', 'c');
+      await second.until(actor.ask({ type: 'note' }));
+      const reader = follow(actor);
+      await second.pass(100);
+      expect(reader.lines).to.deep.equal(
+        ['1 answer a', '2 answer b', '3 answer c', '4 root noted'].slice(-count),
+      );
+    });
+
+  it('stays off without the option after `emitted: false`', async () => {
+    await using first = await answering();
+    await first.emit('a');
+    await using second = await ShardWorld.start({ emitted: false });
+    await rewrite(second, recordsToCopy(first));
+    await using third = await ShardWorld.start({});
+    await rewrite(third, recordsToCopy(second));
+    const reader = follow(third.system.get('chat', 'c'));
+    await third.pass(100);
+    expect(reader.end).to.equal('SYNOD_UNSUPPORTED');
+  });
+
+  it('does not continue a log after its actor has run with `emitted: false`', async () => {
     await using first = await answering();
     await first.emit('a', 'b');
     await using second = await ShardWorld.start({ emitted: false });
