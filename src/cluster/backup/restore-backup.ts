@@ -104,6 +104,8 @@ export interface ActorBackups {
     threads: number,
     anchor: unknown,
   ): AsyncIterable<readonly JournalWrite[]>;
+  /** Passes on the writes that restore a replica, and adds a mark of the restore to each actor system in them. */
+  markRestored(batches: AsyncIterable<readonly JournalWrite[]>): AsyncIterable<readonly JournalWrite[]>;
 }
 
 const OPTIONS = required(
@@ -223,7 +225,7 @@ async function fillReplicas(
   const batches =
     'threads' in header
       ? actors.threadsToReplica(piecesOf(source), header.threads, anchor)
-      : restoredWrites(piecesOf(source), header.position, anchor);
+      : actors.markRestored(restoredWrites(piecesOf(source), header.position, anchor));
   for await (const writes of batches)
     if (writes.length > 0) for (const store of stores) await store.write(writes);
   if (journal.length > 0) for (const one of journals) await one.write(journal);

@@ -17,6 +17,8 @@ import type { ActorBackups } from '../../cluster/backup/restore-backup.ts';
 import { BadOptionError, DeferredBackupError } from '../../errors.ts';
 import { type Layout, Reshard, type ShardWrites } from '../backup/reshard.ts';
 import { openPage, type StoredRecord } from '../data/backup-pages.ts';
+import { RESTORE_MARK } from '../data/event-log.ts';
+import { TABLES } from '../data/records.ts';
 import { ACTORS } from '../programs/replicated.ts';
 
 type Pieces<Piece> = AsyncIterable<Piece> | Iterable<Piece>;
@@ -32,6 +34,7 @@ export const ACTOR_BACKUPS: ActorBackups = {
   firstPosition: FIRST_POSITION,
   shardWritesOf,
   threadsToReplica,
+  markRestored,
 };
 
 /**
@@ -111,6 +114,28 @@ export async function* replicaToThreads(
   // An ordinary application can have the same name as the one that hosts an actor system.
   if (!isEmpty && run === 0) throw otherApplication(ACTORS);
   yield reshard.finish(run);
+}
+
+/** Implements {@link ActorBackups.markRestored}. An actor system can have any name, but always has records of machines. */
+async function* markRestored(
+  batches: AsyncIterable<readonly JournalWrite[]>,
+): AsyncGenerator<readonly JournalWrite[]> {
+  const machines = recordKeyOf([TABLES.machine]);
+  const marks = new Map<unknown, JournalWrite>();
+  for await (const writes of batches) {
+    for (const write of writes) {
+      if (!('key' in write)) continue;
+      const [table, generation, application, key] = write.key;
+      if (table !== DATA || !String(key).startsWith(machines)) continue;
+      marks.set(application, {
+        key: [...dataPrefix(Number(generation), String(application)), recordKeyOf(RESTORE_MARK.key)],
+        value: pack(RESTORE_MARK.value),
+      });
+    }
+    yield writes;
+  }
+  // The marks come last, to replace the floors of an earlier restore.
+  yield [...marks.values()];
 }
 
 function checkNoneDeferred(header: Uint8Array): void {

@@ -4,7 +4,7 @@ import { BadOptionError } from '../../../actors/support/errors.ts';
 import { actorKeyIn, readDueKey } from '../data/actor-record.ts';
 import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES, type Treatment } from '../data/backup-tables.ts';
-import { readEmittedMax, readOffsetFloor } from '../data/event-log.ts';
+import { RESTORE_MARK, readEmittedMax, readOffsetFloor } from '../data/event-log.ts';
 import { KEY_RECORD, keyWrites, placementOf } from '../data/key-record.ts';
 import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
@@ -116,6 +116,7 @@ export class Reshard {
       // A coordinator that has had an earlier run grants no permit until it knows the waiters of all shards.
       if (this.#hasWaiters) writes.push(put([TABLES.quotaEpoch], 0));
       if (offsetFloor > 0) writes.push(put([TABLES.offsetFloor], offsetFloor));
+      writes.push(RESTORE_MARK);
       if (emittedMaxes.length > 0) writes.push(put([TABLES.emittedMax], Math.max(...emittedMaxes)));
       for (const [machine, record] of machines) writes.push(machineWrite(machine, record));
       for (const write of index.finish(indexes, sourceRun, this.#run)) writes.push(write);

@@ -24,6 +24,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   emitted: 'actor',
   discarded: 'actor',
   offsetFloor: 'shard',
+  restoreFloor: 'dropped',
   emittedMax: 'shard',
   summary: 'summary',
   group: 'dropped',

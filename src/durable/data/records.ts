@@ -25,12 +25,14 @@ export const TABLES = {
   heldResponse: 'rsp',
   /** `[machine, id, number]`: a chunk of the actor's `History`. */
   history: 'log',
-  /** `[machine, id, offset]`: an event that the actor has emitted, or at offset 0 the head of its `EventLog`. */
+  /** `[machine, id, position]`: an event that the actor has emitted, or at position 0 the head of its `EventLog`. */
   emitted: 'out',
-  /** `[machine, id, last]`: the first offset of a range of the previous table that is still to be deleted. */
+  /** `[machine, id, last]`: the first position of a range of the previous table that is still to be deleted. */
   discarded: 'rip',
   /** `[]`: an offset above those of all deleted logs. */
   offsetFloor: 'offsetFloor',
+  /** `[]`: an offset above all that were assigned before the last restore. See `RESTORE_MARK`. */
+  restoreFloor: 'restoreFloor',
   /** `[]`: the `eventsMax` of the last `emitted` option, or 0 for `false`. */
   emittedMax: 'emittedMax',
   /** `[machine, id]`: the actor's `Summary`. */

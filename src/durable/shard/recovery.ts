@@ -41,6 +41,7 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.quotaEpoch],
   [TABLES.partitions],
   [TABLES.offsetFloor],
+  [TABLES.restoreFloor],
   [TABLES.emittedMax],
   [TABLES.runs],
   [TABLES.unmeasured],

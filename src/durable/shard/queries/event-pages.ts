@@ -1,5 +1,5 @@
 import { readOutline } from '../../data/actor-record.ts';
-import { type EventLog, eventKey } from '../../data/event-log.ts';
+import { consecutiveEndOf, type EventLog, eventKey, offsetAt, positionOf } from '../../data/event-log.ts';
 import { readValue } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import {
@@ -52,16 +52,17 @@ export class EventPages {
     if (emitter === undefined) return { kind: 'absent' };
     const { emitted: log = NO_LOG, status, error } = emitter;
     const first = Math.max(log.first, log.last - eventsMax + 1);
-    const after = given === 0 ? log.origin : (given ?? first - 1);
+    const after = given === 0 ? log.origin : given === undefined ? first - 1 : positionOf(log, given);
+    if (after === undefined) return { kind: 'gone' };
     const isRewound = !isFirst && writer !== log.writer && after > log.since;
     if (after < first - 1 || after > log.last || isRewound) return { kind: 'gone' };
     const fitting = Math.max(1, Math.floor(PAGE.bytesMax / log.largestBytes));
-    const length = Math.min(log.last - after, PAGE.countMax, fitting);
+    const length = Math.min(consecutiveEndOf(log, after) - after, PAGE.countMax, fitting);
     const events = Array.from({ length }, (_, index) => this.#eventAt(key, log, after + 1 + index));
     if (status === undefined) return 'undecided';
     if (length === 0 && status === 'active' && !isFirst) return 'unchanged';
-    const next = { after: after + length, writer: log.writer };
-    return next.after < log.last
+    const next = { after: offsetAt(log, after + length), writer: log.writer };
+    return after + length < log.last
       ? { kind: 'events', events, next, status: 'active', error: undefined }
       : { kind: 'events', events, next, status, error };
   }
@@ -93,8 +94,9 @@ export class EventPages {
     return outline && { ...outline, status: summary && actorStatusOf(summary.status) };
   }
 
-  #eventAt(key: ActorKey, { tail, last }: EventLog, offset: number): PackedEmit {
-    if (tail !== undefined && last - offset < tail.length) return tail.at(tail.length - 1 - (last - offset))!;
-    return readValue(this.#options.journal.get(eventKey(key, offset)), PACKED_EMIT)!;
+  #eventAt(key: ActorKey, { tail, last }: EventLog, position: number): PackedEmit {
+    if (tail !== undefined && last - position < tail.length)
+      return tail.at(tail.length - 1 - (last - position))!;
+    return readValue(this.#options.journal.get(eventKey(key, position)), PACKED_EMIT)!;
   }
 }

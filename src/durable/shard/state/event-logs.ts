@@ -7,9 +7,11 @@ import {
   HEAD,
   hasEventLogs,
   logWrite,
+  offsetAt,
   readEmittedMax,
   readLog,
   readOffsetFloor,
+  readRestoreFloor,
 } from '../../data/event-log.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -25,6 +27,8 @@ import type { ManagedActor } from './managed-actor.ts';
 const TAIL_MS = 2000;
 /** A commit deletes this many events more than it appends. Later commits delete the rest. */
 const DELETIONS_MAX = 10_000;
+/** The offsets that a restore reserves for each millisecond since 1970. No log sustains such a rate. */
+const OFFSETS_PER_MS = 1000;
 
 interface EventLogsOptions {
   readonly journal: ShardJournal;
@@ -46,6 +50,7 @@ interface Discarded {
 
 interface Opening {
   readonly settings: Pick<ResolvedSettings, 'emitted'>;
+  readonly timeMs: () => number;
 }
 
 /** Returns the number of events that each actor keeps, or 0 if the shard keeps none. */
@@ -54,8 +59,16 @@ export function emittedMaxOf(journal: JournalView, { emitted }: Opening['setting
   return emitted === false ? 0 : emitted.eventsMax;
 }
 
-/** Returns the writes with which a starting shard stores its `emitted` option. */
-export function openEventLogs(journal: JournalView, { settings }: Opening): JournalWrite[] {
+/** Returns the writes with which a starting shard stores its `emitted` option, and completes a restore. */
+export function openEventLogs(journal: JournalView, { settings, timeMs }: Opening): JournalWrite[] {
+  const writes = emittedMaxWrites(journal, settings);
+  // The backup cannot tell which offsets were assigned after it, even by an earlier restore of it. Only the time bounds them.
+  if (readRestoreFloor(journal) === 0)
+    writes.push(put([TABLES.restoreFloor], Math.floor(timeMs() * OFFSETS_PER_MS) + 1));
+  return writes;
+}
+
+function emittedMaxWrites(journal: JournalView, settings: Opening['settings']): JournalWrite[] {
   const stored = readEmittedMax(journal);
   // Older data has logs without their limit. Any limit below the highest could delete events.
   const isLimitUnknown = stored === undefined && hasEventLogs(journal);
@@ -72,6 +85,8 @@ export class EventLogs {
   /** New logs start above this offset, so that none repeats an offset of a deleted actor with the same id. */
   #floor: number;
   #storedFloor: number;
+  /** All new events get offsets above this one, so that none repeats an offset that a restore has lost. */
+  readonly #restoreFloor: number;
   #writes: JournalWrite[] = [];
   readonly #appended = new Map<ManagedActor, EventLog>();
   /** The ranges that this commit discards, and those that earlier commits have left in the `discarded` table. */
@@ -81,7 +96,8 @@ export class EventLogs {
   constructor(options: EventLogsOptions) {
     const { journal, transaction } = options;
     this.#options = options;
-    this.#floor = readOffsetFloor(journal);
+    this.#restoreFloor = readRestoreFloor(journal) ?? 0;
+    this.#floor = Math.max(readOffsetFloor(journal), this.#restoreFloor);
     this.#storedFloor = this.#floor;
     for (const [key, first] of journal.range([TABLES.discarded]))
       this.#backlog.push({ actor: actorKeyIn(key), first: readValue<number>(first)!, last: Number(key[3]) });
@@ -101,6 +117,8 @@ export class EventLogs {
     const log = record.emitted;
     const { first, last } = log;
     if (log.writer !== nonce) Object.assign(log, { writer: nonce, since: last });
+    if (offsetAt(log, last + 1) <= this.#restoreFloor)
+      log.jumps = [...(log.jumps ?? []), [last, this.#restoreFloor]];
     log.tail ??= new Queue();
     log.last += dropped;
     for (const { data, source, emitterId } of events) {
@@ -194,9 +212,10 @@ export class EventLogs {
     return readLog(journal.settled ?? journal, actor);
   }
 
-  #delete(actor: ActorKey, { first, last }: EventLog): void {
+  #delete(actor: ActorKey, log: EventLog): void {
+    const { first, last } = log;
     // The unused offset keeps a reader at the end of this log from continuing in the next one.
-    this.#floor = Math.max(this.#floor, last + 1);
+    this.#floor = Math.max(this.#floor, offsetAt(log, last + 1));
     this.#discard(actor, first, last);
     if (this.#options.durability.stores) this.#writes.push(remove(eventKey(actor, HEAD)));
   }
@@ -206,7 +225,7 @@ export class EventLogs {
   }
 }
 
-/** Drops the events up to an offset from memory. */
+/** Drops the events up to a position from memory. */
 function trimTail({ tail, last }: EventLog, upTo: number): void {
   while (tail!.length > last - upTo) tail!.shift();
 }

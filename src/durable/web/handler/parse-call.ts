@@ -125,7 +125,7 @@ function actorOf(system: ServedSystem, machine: string, id: string): ActorRefere
 
 function offsetOf(text: string | null): number | undefined {
   if (text === null) return undefined;
-  if (/^\d{1,15}$/.test(text)) return Number(text);
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   throw new BadRequestError(400, 'Last-Event-ID and after must be the offset of an event');
 }
 

@@ -26,6 +26,7 @@ import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { linesOf, temporaryPaths } from '../harness.ts';
 import { all } from '../operating/systems.ts';
+import type { Chat } from '../streams/follow.ts';
 
 type Machines = typeof import('./machines.ts');
 type AnySystem = Pick<ActorSystem<Machines>, 'get' | 'list' | 'count' | 'deadLetters'>;
@@ -225,6 +226,68 @@ describe('moving an actor system with a backup', () => {
     for (const id of ['a', 'b', 'c'])
       expect((await system.get('bank', id).getSnapshot()).value).to.equal('closed');
   });
+
+  for (const [kind, layout] of [
+    ['threads', { threads: 1 }],
+    ['a cluster', { replicate: { protocol: 'raft', nodes: 1 } }],
+  ] as const)
+    it(`never gives the offset of a lost event to another one, in ${kind}`, async () => {
+      const [first, second] = [newPath(), newPath()];
+      const open = async (file?: string) => {
+        const dataDir = newPath();
+        if (file !== undefined)
+          await restoreBackup({ file, dataDir, ...('replicate' in layout && { nodes: 1 }) });
+        return createActorSystem<typeof import('../streams/machines.ts')>({
+          machines: moduleBeside('../streams/machines', import.meta.url),
+          dataDir,
+          ...layout,
+          ...(file === undefined && { emitted: { eventsMax: 100 } }),
+        });
+      };
+      /** Emits three events, and returns all offsets after the given one. */
+      const emit = async (chat: Chat, after: number, earlier = 0): Promise<number[]> => {
+        for (let count = 0; count < 3; count++) await chat.ask({ type: 'note' }, PATIENT);
+        const offsets: number[] = [];
+        for await (const { offset } of chat.events({ after }))
+          if (offsets.push(offset) === earlier + 3) break;
+        return offsets;
+      };
+      const expectGone = async (chat: Chat, offsets: readonly number[]): Promise<void> => {
+        for (const after of offsets)
+          expect(await codeOf(chat.events({ after }).next())).to.equal('SYNOD_EVENTS_GONE');
+      };
+      const lost: number[] = [];
+      {
+        await using system = await open();
+        const chat = await system.start('chat', { id: 'c' });
+        await emit(chat, 0);
+        await system.backUp(first);
+        lost.push(...(await emit(chat, 3)));
+        await emit(await system.start('chat', { id: 'later' }), 0);
+      }
+      let kept: number[];
+      {
+        await using system = await open(first);
+        const chat = system.get('chat', 'c');
+        kept = await emit(chat, 0, 3);
+        expect(kept).to.deep.equal([1, 2, 3, kept[3], kept[3]! + 1, kept[3]! + 2]);
+        await expectGone(chat, lost);
+        const later = await system.start('chat', { id: 'later' });
+        await emit(later, 0);
+        await expectGone(later, [1]);
+        await system.backUp(second);
+        lost.push(...(await emit(chat, kept.at(-1)!)));
+      }
+      {
+        await using system = await open(second);
+        const chat = system.get('chat', 'c');
+        expect((await emit(chat, 3, 3)).slice(0, 3)).to.deep.equal(kept.slice(3));
+        await expectGone(chat, lost);
+      }
+      await using system = await open(first);
+      await emit(system.get('chat', 'c'), 3);
+      await expectGone(system.get('chat', 'c'), kept.slice(3));
+    });
 
   it('keeps the previous file if the system closes during a backup', async () => {
     const folder = newPath();

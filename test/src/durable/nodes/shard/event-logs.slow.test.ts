@@ -212,7 +212,9 @@ describe('the log of emitted events', () => {
     await target.until(successor.send({ type: 'note' }));
     const [resumed, stale] = [follow(target.system.get('chat', 'c')), follow(successor, { after: 1 })];
     await target.pass(100);
-    expect(resumed.lines).to.deep.equal([...earlier.lines, '4 answer after']);
+    const { offset } = resumed.items.at(-1)!;
+    expect(offset).to.be.above(1000);
+    expect(resumed.lines).to.deep.equal([...earlier.lines, `${offset} answer after`]);
     expect(stale.end).to.equal('SYNOD_EVENTS_GONE');
   });
 
