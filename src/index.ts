@@ -131,7 +131,6 @@ export {
   InvalidDataError,
   MailboxFullError,
   NoSuchActorError,
-  SimilarMachineError,
   StateUnknownError,
 } from './durable/client/errors.ts';
 export type {

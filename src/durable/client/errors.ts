@@ -119,13 +119,3 @@ export class DeadLetterError extends SynodError {
     );
   }
 }
-
-/** A warning that an erasure may have missed its actor. The name of a removed machine is valid, so it cannot be rejected. */
-export class SimilarMachineError extends SynodError {
-  constructor(machine: string, similar: string) {
-    super(
-      'SYNOD_SIMILAR_MACHINE',
-      `system.erase was called for '${machine}', which the machines module does not export. If you meant '${similar}', that actor's data is still stored: repeat the call with that name`,
-    );
-  }
-}

@@ -143,6 +143,8 @@ export type Inquiry =
   | { readonly kind: 'history'; readonly actor: ActorKey; readonly from: Revision | undefined }
   | { readonly kind: 'deadLetters'; readonly from: number | undefined }
   | { readonly kind: 'queues' }
+  /** Asks for the machines that have run on the shard, or of which it has actors or dead letters. */
+  | { readonly kind: 'machines' }
   | JobsInquiry
   | BacklogInquiry;
 
@@ -194,6 +196,7 @@ interface InquiryResults {
   readonly history: HistoryPage | null;
   readonly deadLetters: DeadLetterPage;
   readonly queues: { readonly list: readonly QueueReport[]; readonly isIncomplete?: boolean };
+  readonly machines: { readonly names: readonly string[] };
   readonly jobs: { readonly list: readonly ListedJob[] };
   readonly backlog: { readonly report: BacklogReport };
 }
@@ -207,6 +210,8 @@ export interface Inquiries {
   describe(actor: ActorKey, bytesMax?: number): InquiryResult<'describe'>;
   history(actor: ActorKey, from: Revision | undefined): InquiryResult<'history'>;
   deadLetters(from: number | undefined): InquiryResult<'deadLetters'>;
+  /** Undefined for a data folder. */
+  machines?(): string[];
   /** Undefined for a data folder. */
   readonly census?: { reports(): QueueReport[]; jobs(inquiry: JobsInquiry): ListedJob[] };
 }
@@ -225,6 +230,8 @@ export function resultOfInquiry(inquiry: Inquiry, inquiries: Inquiries): Inquiry
       return { list: inquiries.census!.reports() };
     case 'jobs':
       return { list: inquiries.census!.jobs(inquiry) };
+    case 'machines':
+      return { names: inquiries.machines!() };
     case 'backlog':
       throw new TypeError('only a running shard has a backlog');
     default:
@@ -274,6 +281,7 @@ export const INQUIRY: Format<Inquiry | Measure> = variantsOf<Inquiry | Measure>(
   jobs: { name: PLAIN, phase: PLAIN, from: mapOf(), countMax: PLAIN },
   backlog: { filter: mapOf(), place: PLAIN, mark: mapOf(), waitMs: PLAIN },
   measure: {},
+  machines: {},
 });
 
 const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResult<Kind>>> } = {
@@ -286,6 +294,7 @@ const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResul
   history: mapOf<HistoryPage>({ steps: STEPS, next: REVISION }),
   deadLetters: mapOf<DeadLetterPage>({ deadLetters: listOf(NOTICE as Format<DeadLetterNotice>) }),
   queues: unconverted(),
+  machines: unconverted(),
   jobs: unconverted(),
   backlog: unconverted(),
 };

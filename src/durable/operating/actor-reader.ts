@@ -1,5 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Clock } from '../../../actors/core/world.ts';
+import { describeValue, nearestName } from '../../../actors/support/wording.ts';
 import { BadOptionError } from '../../errors.ts';
 import { type CallLimits, limitsOf } from '../client/call-limits.ts';
 import { NoSuchActorError } from '../client/errors.ts';
@@ -80,10 +81,13 @@ export type ActorFinder = Pick<ActorReader, 'select' | 'find'>;
 export class ActorReader {
   readonly #options: ActorReaderOptions;
   readonly #warn: ActorReaderOptions['warn'];
+  /** The machines that are exported, or that the shards have named so far. */
+  readonly #erasable: Set<string>;
 
   constructor(options: ActorReaderOptions) {
     this.#options = options;
     this.#warn = withoutRepeats(options.warn);
+    this.#erasable = new Set(Object.keys(options.machines));
   }
 
   get data(): UserData {
@@ -262,6 +266,25 @@ export class ActorReader {
       heads[earliest] = (await logs[earliest]!.next()).value;
     }
     if (machine !== undefined && !hasMachine) await this.#resolve({ machine }, limits);
+  }
+
+  /**
+   * Checks the machine of an erasure, which succeeds even if its actor does not exist.
+   * @throws BadOptionError if the machine is not exported, has never run, and has no dead letter.
+   */
+  async checkErasable(machine: string, limits: CallLimits): Promise<void> {
+    const known = this.#erasable;
+    if (known.has(machine)) return;
+    const asked = this.#options.shards.map((shard) => shard.inquire(limits, { kind: 'machines' }));
+    for (const { names } of await Promise.all(asked)) for (const name of names) known.add(name);
+    if (known.has(machine)) return;
+    const nearest = nearestName(machine, [...known]);
+    const message =
+      `machine: nothing was erased, because the system has no machine ${describeValue(machine)}, and no data under that name. ` +
+      (nearest === undefined
+        ? 'Use the name under which the machine is or was exported'
+        : `Did you mean '${nearest}'?`);
+    throw new BadOptionError('machine', machine, '', message);
   }
 
   /**

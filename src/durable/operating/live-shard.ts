@@ -29,6 +29,7 @@ const NAMES: Readonly<Record<InquiryKind, string>> = {
   history: "the request for an actor's history",
   deadLetters: 'the request for the dead letters',
   queues: 'the request to describe the queues',
+  machines: 'the request for the names of the machines',
   backlog: 'the wait for the actors that were started earlier',
   jobs: 'the request to list the jobs of a queue',
 };

@@ -8,13 +8,12 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
-import { describeValue, nearestName } from '../../../actors/support/wording.ts';
+import { describeValue } from '../../../actors/support/wording.ts';
 import { Requests } from '../../client/requests.ts';
 import type { CallScope } from '../../cluster/call-scope.ts';
 import { BadOptionError } from '../../errors.ts';
 import { ActorClient, type ActorClientOptions } from '../client/actor-client.ts';
-import { CALL_MS, TRANSACTION_RULE } from '../client/call-limits.ts';
-import { SimilarMachineError } from '../client/errors.ts';
+import { CALL_MS, limitsOf, TRANSACTION_RULE } from '../client/call-limits.ts';
 import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
 import { ACTOR_ID } from '../logic/addressing.ts';
 import type { Count, Counted } from '../messages/client-messages.ts';
@@ -26,7 +25,7 @@ import type { Operation } from '../messages/operations.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
 import { changeAll } from '../operating/pause.ts';
-import { type DeleteOptions, removeActor } from '../operating/remove.ts';
+import { DELETE_OPTIONS, type DeleteOptions, removeActor } from '../operating/remove.ts';
 import { retryActors } from '../operating/retry.ts';
 import type {
   ActorFilter,
@@ -190,10 +189,8 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   async erase(machine: string, id: string, options?: DeleteOptions): Promise<void> {
     checkOption(ACTOR_ID, machine, 'machine');
     checkOption(ACTOR_ID, id, 'id');
-    const exported = Object.keys(this.#options.machines);
-    const similar = exported.includes(machine) ? undefined : nearestName(machine, exported);
-    if (similar !== undefined)
-      this.client.warnOnce(`erase ${machine}`, () => new SimilarMachineError(machine, similar));
+    if (!Object.hasOwn(this.machines, machine))
+      await this.reader.checkErasable(machine, limitsOf(options, DELETE_OPTIONS));
     await removeActor(this.client, { kind: 'erase', machine, id }, options);
   }
 

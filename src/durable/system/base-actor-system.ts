@@ -220,8 +220,8 @@ export abstract class BaseActorSystem<Module, Status>
   }
 
   /**
-   * Erases an actor like `actor.erase()`, even if its machine is no longer exported. The actor need not exist, so a
-   * mistyped name is not an error. One that resembles an export causes a warning.
+   * Erases an actor like `actor.erase()`, even if its machine is no longer exported. The actor need not exist.
+   * Rejects with `SYNOD_BAD_OPTION` if the machine is not exported, has never run in this system, and has no dead letter.
    *
    * @example
    * await system.erase('retiredMachine', 'r-1');

@@ -42,6 +42,7 @@ export function assembleQueries({ options }: Setup, parts: WithDelivery) {
     index,
     lists,
     notices,
+    machines: parts.machines,
     limiter,
     records: isDurable ? records : undefined,
     journal,

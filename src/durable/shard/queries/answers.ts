@@ -36,6 +36,7 @@ import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { readHistory } from '../state/histories.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
+import type { MachineRecords } from '../storage/machine-records.ts';
 import type { Lists } from './lists.ts';
 import type { UnstartedActors } from './unstarted-actors.ts';
 
@@ -45,6 +46,7 @@ interface AnswersOptions {
   readonly lists: Lists;
   readonly unstarted: UnstartedActors;
   readonly notices: Notices;
+  readonly machines: MachineRecords;
   readonly starts: StartRecords;
   readonly limiter: Limiter;
   /** Undefined for an in-memory shard. */
@@ -111,6 +113,12 @@ export class Answers implements Inquiries {
 
   deadLetters(from: number | undefined): DeadLetterPage {
     return this.#options.notices.deadLettersFrom(from);
+  }
+
+  machines(): string[] {
+    const { machines, notices } = this.#options;
+    const names = [...machines.histories, ...this.groups({})].map(({ machine }) => machine);
+    return [...new Set([...names, ...notices.machines()])];
   }
 
   #storedRecord(key: ActorKey): ActorRecord | undefined {

@@ -149,7 +149,7 @@ export class InquiryServer {
   #lacksIndex(inquiry: Inquiry): boolean {
     const { kind } = inquiry;
     if (isAboutQueues(inquiry)) return !this.#options.limiter.isCounted();
-    return (kind === 'list' || kind === 'groups') && !this.#options.repair.isBuilt;
+    return (kind === 'list' || kind === 'groups' || kind === 'machines') && !this.#options.repair.isBuilt;
   }
 
   #finish(waiting: Waiting, hasCaughtUp: boolean): void {

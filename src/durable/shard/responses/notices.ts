@@ -3,7 +3,7 @@ import { Queue } from '../../../../machines/shared/queue.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { NoticesDroppedError } from '../../logic/errors.ts';
 import { isResponse } from '../../logic/responses.ts';
-import type { ActorPredicate } from '../../messages/addresses.ts';
+import { type ActorPredicate, machineOf } from '../../messages/addresses.ts';
 import { type NewNotices, type NoticePage, SYSTEM } from '../../messages/client-messages.ts';
 import {
   actorOfNotice,
@@ -95,6 +95,13 @@ export class Notices {
     this.#push(this.#run === undefined ? notice : { ...notice, run: this.#run });
     this.#trim();
     this.#transaction.require();
+  }
+
+  /** Returns the machines that the notices name. */
+  machines(): Set<string> {
+    const names = new Set<string>();
+    for (const notice of this.#notices) names.add(machineOf(actorOfNotice(notice)));
+    return names;
   }
 
   /** Erases the notices of some actors, whether or not they were reported. */

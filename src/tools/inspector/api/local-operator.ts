@@ -325,6 +325,7 @@ export class LocalOperator implements Operator {
   async #change(kind: 'pause' | 'resume' | 'erase', request: ActorName): Promise<void> {
     const client = this.#client;
     const key = changedKeyOf(ACTOR, request);
+    if (kind === 'erase') await this.#actors.reader.checkErasable(request.machine, limitsOf(undefined));
     await call(client, { kind, machine: request.machine, id: request.id }).catch(this.#explain(key));
   }
 

@@ -143,6 +143,7 @@ describe('synod actors --url', () => {
     expect(await total('erase-')).to.equal(0);
     const deadLetters = async () => (await run('dead-letters --machine note --id erase-1 --json')).stdout;
     expect(await deadLetters()).to.include('noActor');
+    expect((await run('erase notes erase-1')).stderr).to.include("Did you mean 'note'?");
     expect((await run('erase note erase-1')).stdout).to.equal('note erase-1: erased\n');
     expect(await deadLetters()).to.equal('');
   });

@@ -108,12 +108,20 @@ describeEachSystem('erase', (open) => {
     expect(await rejectionOf(system.erase('removed', ''))).to.include({ code: 'SYNOD_BAD_OPTION' });
   });
 
-  it('warns once of a name that resembles an exported machine', async () => {
-    const warnings: string[] = [];
-    await using system = await open({ machines, onWarning: ({ message }) => warnings.push(message) });
-    for (const machine of ['job', 'removed', 'jobs', 'jobs']) await system.erase(machine, 'a');
-    expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.match(/called for 'jobs'.*If you meant 'job'/);
+  it('rejects a machine that the system has never had', async () => {
+    await using system = await open({ machines });
+    expect(await rejectionOf(system.erase('removed', 'a'))).to.include({ code: 'SYNOD_BAD_OPTION' });
+    expect((await rejectionOf(system.erase('jobs', 'a'))).message).to.match(
+      /nothing was erased.*Did you mean 'job'/,
+    );
+  });
+
+  it('accepts a removed machine that has no actors left', async () => {
+    await using system = await open({ machines });
+    await system.start('job', { id: 'a' });
+    await system.erase('job', 'a');
+    await system.deploy({ machines: { jobs: machines.job } });
+    await system.erase('job', 'a');
   });
 
   it('erases the dead letters of an actor that has never existed, and can be repeated', async () => {
