@@ -246,12 +246,16 @@ export type Inquire = {
   readonly type: 'inquire';
   readonly id: number;
   readonly inquiry: Encoded<Inquiry | Measure>;
+  /** From the previous response. The shard need not read the rows of its inbox that were written later. */
+  readonly unreadMs?: number;
 };
 export type Inquired = {
   readonly type: 'inquired';
   readonly id: number;
-  /** Undefined if the shard is still indexing a data folder of an earlier format. The client then asks again. */
+  /** Undefined if the shard is still indexing a data folder of an earlier format, or with `unreadMs`. The client then asks again. */
   readonly result: Encoded<InquiryResult> | undefined;
+  /** Set if the result could lack jobs that were in the inbox at this time, when the client first asked. */
+  readonly unreadMs?: number;
 };
 export type Measured = {
   readonly type: 'measured';

@@ -22,6 +22,9 @@ import { isPending } from './searches.ts';
 /** The pause before a search is repeated. It doubles each time. */
 const SEARCH_PAUSE_MS = { min: 2, max: 250 };
 
+const UNREAD_JOBS =
+  'the result would lack jobs that the workers have not read from the inbox yet. Filter by a `machine` without a backlog, or increase timeoutMs';
+
 const NAMES: Readonly<Record<InquiryKind, string>> = {
   list: 'the request to list the actors',
   groups: 'the request to count the actors',
@@ -64,24 +67,38 @@ export class LiveShard implements InquiredShard {
       const error = new TimeoutError(NAMES[kind], timeoutMs, 'nothing was changed. Check `status()`');
       return gateway.outages.explain(error, timeoutMs, [node]);
     };
+    /** Called after a response without a result. Only the wait for the index of an earlier format has no limit. */
+    const checkDeadline = (untilMs: number, unreadMs: number | undefined): void => {
+      if (gateway.clock.now() < untilMs) return;
+      if (unreadMs !== undefined) throw new TimeoutError(NAMES[kind], timeoutMs, UNREAD_JOBS);
+      if (isAboutQueues(inquiry)) throw timeout();
+    };
     const ask = async (): Promise<InquiryResult<Asked['kind']>> => {
       if (!(await this.#afterEarlierCalls(timeoutMs))) throw timeout();
       const untilMs = gateway.clock.now() + timeoutMs;
       let pauseMs = SEARCH_PAUSE_MS.min;
-      // Each response without a result shows that the shard is alive and still building its index.
+      let unreadMs: number | undefined;
+      // Each response without a result shows that the shard is alive, and still building its index or reading its inbox.
       for (;;) {
         calls.assertOpen(NAMES[kind]);
         signal?.throwIfAborted();
         const response = await requests.ask(
           route,
-          (id): Inquire => ({ type: 'inquire', id, inquiry: INQUIRY.encode(inquiry) }),
+          (id): Inquire => ({
+            type: 'inquire',
+            id,
+            inquiry: INQUIRY.encode(inquiry),
+            ...(unreadMs !== undefined && { unreadMs }),
+          }),
           'inquired',
           timeoutMs,
         );
         if (response === undefined) throw timeout();
-        if (response.result === undefined && isAboutQueues(inquiry) && gateway.clock.now() >= untilMs)
-          throw timeout();
-        if (response.result === undefined) continue;
+        if (response.result === undefined) {
+          unreadMs = response.unreadMs;
+          checkDeadline(untilMs, unreadMs);
+          continue;
+        }
         const result = resultFormat(kind).decode(response.result) as InquiryResult<Asked['kind']>;
         const leftMs = untilMs - gateway.clock.now();
         const isWaiting =

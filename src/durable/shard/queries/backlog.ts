@@ -40,6 +40,12 @@ export class Backlog {
     while (isRead?.(scopeOf(filter)) === false) yield;
   }
 
+  /** Returns whether the shard has accepted the rows of the inbox that were written up to a time. */
+  hasReadInbox(filter: SummaryFilter, timeMs: number): boolean {
+    const { inbox } = this.#options;
+    return inbox === undefined || inbox.acceptedUntilMs(scopeOf(filter)) > timeMs;
+  }
+
   /** Waits until the other shards have accepted the starts that the actors of this one have sent. */
   *untilForwarded(filter: SummaryFilter): Work {
     const { outbox } = this.#options;
@@ -77,9 +83,8 @@ export class Backlog {
     }
     const counts = outbox.countsOf((operation) => isStartFor(filter, operation, mark.arrivalMs));
     const count = [...counts.values()].reduce((sum, each) => sum + each, 0);
-    if (inbox === undefined || inbox.acceptedUntilMs(scopeOf(filter)) > mark.timeMs)
-      return { mark, isEmpty: count === 0, progress: -count };
-    return { mark, isEmpty: false, progress: inbox.acceptedCount - count };
+    if (this.hasReadInbox(filter, mark.timeMs)) return { mark, isEmpty: count === 0, progress: -count };
+    return { mark, isEmpty: false, progress: inbox!.acceptedCount - count };
   }
 
   #countStarts(filter: SummaryFilter, last: number): number {

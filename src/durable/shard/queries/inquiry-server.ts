@@ -12,6 +12,7 @@ import type {
 } from '../../messages/inquiries.ts';
 import { INQUIRY, isAboutQueues, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
 import { MEASUREMENT } from '../../messages/measurements.ts';
+import { hasStatus, needsState, type SummaryFilter } from '../../messages/summary.ts';
 import type { Activations } from '../activations/activations.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
@@ -59,7 +60,9 @@ interface InquiryServerOptions {
 
 interface Waiting {
   readonly inquiry: Inquiry;
-  readonly respond: (result: InquiryResult | undefined) => void;
+  /** When the client first asked. */
+  readonly askedMs: number;
+  readonly respond: (result: InquiryResult | undefined, unreadMs?: number) => void;
   /** Ends when the shard has processed the earlier operations. */
   readonly work: Work;
   readonly cancelTimeout: Cancel;
@@ -74,14 +77,17 @@ export class InquiryServer {
     this.#options = options;
   }
 
-  inquire({ id, inquiry: encoded, from }: Received<Inquire>): void {
+  inquire({ id, inquiry: encoded, unreadMs, from }: Received<Inquire>): void {
     const inquiry = INQUIRY.decode(encoded);
     if (inquiry.kind === 'measure') {
       this.#measure(from, id);
       return;
     }
-    const { inbox, reads, directory, intake, fitsKey } = this.#options;
-    const wait = (): void => this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
+    const { inbox, reads, directory, intake, clock, fitsKey } = this.#options;
+    const wait = (): void =>
+      this.#wait(inquiry, unreadMs ?? clock.timeMs(), (...response) =>
+        this.#send(from, id, inquiry, ...response),
+      );
     if (inbox === undefined || !('actor' in inquiry) || !fitsKey(inquiry.actor)) {
       wait();
       return;
@@ -109,11 +115,11 @@ export class InquiryServer {
     transaction.send<Measured>(to, { type: 'measured', id, measurement: MEASUREMENT.encode(measurement) });
   }
 
-  #wait(given: Inquiry, respond: Waiting['respond']): void {
+  #wait(given: Inquiry, askedMs: number, respond: Waiting['respond']): void {
     const { clock, backlog } = this.#options;
     const inquiry = given.kind === 'backlog' ? { ...given, mark: given.mark ?? backlog.mark() } : given;
     const cancelTimeout = clock.after(waitMsOf(inquiry), () => this.#finish(waiting, false));
-    const waiting: Waiting = { inquiry, respond, cancelTimeout, work: this.#catchUp(inquiry) };
+    const waiting: Waiting = { inquiry, askedMs, respond, cancelTimeout, work: this.#catchUp(inquiry) };
     this.#waiting.add(waiting);
     if (inquiry.kind === 'describe' || inquiry.kind === 'history') this.#hurry(inquiry.actor);
   }
@@ -154,13 +160,15 @@ export class InquiryServer {
 
   #finish(waiting: Waiting, hasCaughtUp: boolean): void {
     const { answers, backlog, limiter } = this.#options;
-    const { inquiry, respond, cancelTimeout } = waiting;
+    const { inquiry, askedMs, respond, cancelTimeout } = waiting;
     this.#waiting.delete(waiting);
     cancelTimeout();
     // A description can say that it is incomplete, so it need not wait until a new run has counted a backlog.
     const isPartial = inquiry.kind === 'queues' && limiter.queues.isReady();
     if (this.#lacksIndex(inquiry) && !isPartial) {
       respond(undefined);
+    } else if (!hasCaughtUp && findsUnstarted(inquiry) && !backlog.hasReadInbox(inquiry.filter, askedMs)) {
+      respond(undefined, askedMs);
     } else if (inquiry.kind === 'backlog') {
       const mark = inquiry.mark!;
       respond({ report: hasCaughtUp ? { mark, isEmpty: true, progress: 0 } : backlog.report(inquiry, mark) });
@@ -205,7 +213,13 @@ export class InquiryServer {
     return { ...(result as PackedDescription), progress: this.#options.awaited.continue(inquiry.actor) };
   }
 
-  #send(to: Address, id: number, { kind }: Inquiry, result: InquiryResult | undefined): void {
+  #send(
+    to: Address,
+    id: number,
+    { kind }: Inquiry,
+    result: InquiryResult | undefined,
+    unreadMs?: number,
+  ): void {
     const bytes =
       kind === 'describe' ? (result as InquiryResult<'describe'>)?.snapshot?.byteLength : undefined;
     const encoded = result === undefined ? undefined : resultFormat(kind).encode(result);
@@ -213,6 +227,7 @@ export class InquiryServer {
       type: 'inquired',
       id,
       result: encoded,
+      ...(unreadMs !== undefined && { unreadMs }),
       ...sizeMark(bytes ?? 0),
     });
   }
@@ -222,6 +237,13 @@ export class InquiryServer {
 function isContinued(inquiry: Inquiry): boolean {
   if (inquiry.kind === 'list' && inquiry.unstartedAfter) return true;
   return 'from' in inquiry && inquiry.from !== undefined;
+}
+
+/** Returns whether the result of an inquiry must include the jobs whose actors have not started yet. */
+function findsUnstarted(inquiry: Inquiry): inquiry is Inquiry & { readonly filter: SummaryFilter } {
+  const isFirstPage = inquiry.kind === 'list' && inquiry.unstartedAfter === 0 && !inquiry.skipsStarts;
+  if (inquiry.kind !== 'groups' && !isFirstPage) return false;
+  return hasStatus('active', inquiry.filter) && !needsState(inquiry.filter);
 }
 
 function waitMsOf(inquiry: Inquiry): number {

@@ -11,6 +11,7 @@ import { SimulatedTransaction } from '../../../../src/protocols/durable/postgres
 import { Tables } from '../../../../src/protocols/durable/postgres/tables.ts';
 import type { ActorExperimentSettings } from '../../../../src/protocols/durable/settings.ts';
 import type { PostgresWorld } from '../../../../src/protocols/durable/worlds/postgres-world.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { patch } from '../../tools/simulation/support/actor-bugs.ts';
 import { useMachines, worldOf } from '../combinations/worlds.ts';
@@ -125,6 +126,41 @@ describe('a shard on the simulated PostgreSQL', () => {
       const pace = paceOf(() => 1)();
       expect(peak).to.be.within(pace / 2, pace);
       expect((await system.count({ machine: 'reminder', matches: 'waiting' })).total).to.equal(jobs.length);
+    }));
+
+  it('counts and lists all earlier jobs of the inbox, or rejects, while later ones keep arriving', () =>
+    simulate({}, async ({ world: { server, host }, system }) => {
+      const { exchange } = SimulatedDatabase.prototype;
+      using _delay = patch(SimulatedDatabase.prototype, {
+        exchange(this: SimulatedDatabase, request, respond) {
+          host.clock.after(100, () => exchange.call(this, request, respond));
+        },
+      });
+      const { readInbox } = Tables.prototype;
+      using _pages = patch(Tables.prototype, {
+        readInbox(this: Tables, request) {
+          return readInbox.call(this, { ...request, countMax: 1 });
+        },
+      });
+      const enqueue = async (jobs: ReturnType<typeof jobsOf>): Promise<void> => {
+        const transaction = new SimulatedTransaction(server);
+        await system.enqueue('reminder', jobs, { transaction });
+        transaction.commit();
+      };
+      const jobs = jobsOf(240);
+      await enqueue(jobs.slice(0, 40));
+      const filter = { machine: 'reminder' };
+      const [counted, listed, impatient, done] = [
+        system.count(filter, { timeoutMs: 20_000 }),
+        Array.fromAsync(system.list(filter, { timeoutMs: 20_000 })),
+        rejectionOf(system.count(filter, { timeoutMs: 1500 })),
+        system.count({ ...filter, status: 'done' }, { timeoutMs: 1500 }),
+      ];
+      expect((await impatient).message).to.include('would lack jobs');
+      expect((await done).total).to.equal(0);
+      await enqueue(jobs.slice(40));
+      expect((await counted).total).to.be.within(40, 100);
+      expect((await listed).length).to.be.within(40, 100);
     }));
 
   it('announces its stored waiters after a restart without repeating them in each turn', () =>
