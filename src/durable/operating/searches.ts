@@ -18,18 +18,12 @@ const CAUSES = {
 
 /** A search was rejected, because its result could be incomplete. It is safe to repeat it. */
 export class IndexNotReadyError extends SynodError {
-  constructor(cause: keyof typeof CAUSES) {
-    super('SYNOD_INDEX_NOT_READY', `the search cannot return a complete result, because ${CAUSES[cause]}`);
-  }
-}
-
-class UnindexedActorsError extends SynodError {
-  constructor(machine: string, id: string) {
-    super(
-      'SYNOD_ACTORS_UNINDEXED',
-      `searches by attribute may miss actors of ${machine}, such as '${id}', whose attributes could not be computed. ` +
-        'They are stranded, or the function fails or hangs: see SYNOD_BAD_ATTRIBUTES, and deploy a fix',
-    );
+  constructor(cause: keyof typeof CAUSES | { readonly unindexed: string }) {
+    const reason =
+      typeof cause === 'string'
+        ? CAUSES[cause]
+        : `the attributes of some actors, such as '${cause.unindexed}', could not be computed. They are stranded, or the attributes function fails, hangs or returns too many values (see the warning SYNOD_BAD_ATTRIBUTES). Deploy a fix, or delete these actors`;
+    super('SYNOD_INDEX_NOT_READY', `the search cannot return a complete result, because ${reason}`);
   }
 }
 
@@ -59,7 +53,7 @@ export function hasOtherCode({ search: earlier }: ActorPage, page: ActorPage): b
 /**
  * Returns the first page of each shard, once all shards run the same `attributes` function.
  * @param clock Undefined if the shards are not running, so that waiting cannot help.
- * @throws IndexNotReadyError if a shard is not ready, or the shards still differ after `timeoutMs`.
+ * @throws IndexNotReadyError if a shard is not ready or has an unindexed actor, or the shards still differ after `timeoutMs`.
  */
 export async function firstPagesOf(
   ask: () => Promise<ActorPage[]>,
@@ -70,7 +64,7 @@ export async function firstPagesOf(
   for (;;) {
     const pages = await ask();
     for (const page of pages) assertNotPending(page);
-    if (!pages.some((page) => hasOtherCode(pages[0]!, page))) return pages;
+    if (!pages.some((page) => hasOtherCode(pages[0]!, page))) return pages.map(checkIndexed);
     if (clock === undefined || clock.now() >= untilMs) throw new IndexNotReadyError('mixed');
     await new Promise<void>((resolve) =>
       clock.after(Math.min(DEPLOY_POLL_MS, untilMs - clock.now()), resolve),
@@ -78,19 +72,24 @@ export async function firstPagesOf(
   }
 }
 
+function checkIndexed(page: ActorPage): ActorPage {
+  const unindexed = page.search?.kind === 'ready' ? page.search.unindexedId : undefined;
+  if (unindexed !== undefined) throw new IndexNotReadyError({ unindexed });
+  return page;
+}
+
 function assertNotPending({ search }: ActorPage): void {
   if (search === undefined) return;
   if (search.kind !== 'ready' && search.kind !== 'noFunction') throw new IndexNotReadyError(search.kind);
 }
 
-/** Checks that the pages of one search add up to a complete result, and warns if they may not. */
+/** Checks that the pages of one search add up to a complete result, and warns of an attribute that no actor has had. */
 export class SearchCheck {
   readonly #machine: string;
   readonly #attributes: readonly string[];
   readonly #warn: (warning: SynodError) => void;
   /** The attributes that the deployed function has returned for any actor. */
   #known: readonly string[] = [];
-  #hasUnindexed = false;
 
   constructor({ machine = '', attributes = {} }: ActorFilter, warn: (warning: SynodError) => void) {
     this.#machine = machine;
@@ -110,9 +109,6 @@ export class SearchCheck {
       throw new BadOptionError('attributes', undefined, '', message);
     }
     this.#known = withNames(this.#known, search.names ?? []);
-    if (search.unindexedId === undefined || this.#hasUnindexed) return;
-    this.#hasUnindexed = true;
-    this.#warn(new UnindexedActorsError(machine, search.unindexedId));
   }
 
   /** Called after the last page of the last shard. */

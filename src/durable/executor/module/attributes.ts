@@ -167,7 +167,7 @@ export class AttributeFunctions {
     this.#warnOnce(
       key,
       'unreadable',
-      `${problem}. The actor keeps its earlier attributes until code that fits is deployed`,
+      `${problem}. Searches by attribute reject until code that fits is deployed`,
     );
   }
 

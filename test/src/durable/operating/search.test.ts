@@ -5,6 +5,8 @@ import type { ActorFilter } from '../../../../src/index.ts';
 import { type CodedError, rejectionOf } from '../../../errors.ts';
 import { accountOf, allData, asOwner, type Data, effects, idsOf, type Snapshot } from './search-machines.ts';
 
+const NOT_READY = { code: 'SYNOD_INDEX_NOT_READY' };
+
 describe('searching by attribute', () => {
   const account = accountOf();
   let system: TestSystem;
@@ -87,7 +89,7 @@ describe('searching by attribute', () => {
     }
   });
 
-  it('keeps an actor running whose attributes cannot be indexed, and warns at a search', async () => {
+  it('keeps an actor running whose attributes cannot be indexed, and rejects searches meanwhile', async () => {
     const compute = ({ context: { data } }: Snapshot) =>
       data.isAsync ? Promise.reject(new Error('late')) : data;
     const many = Array.from({ length: 1001 }, (_, index) => index);
@@ -95,12 +97,16 @@ describe('searching by attribute', () => {
       { account: compute },
       { a: { v: 1, at: new Date(0) }, b: { many, v: 1 }, c: { isAsync: true, v: 1 } },
     );
-    expect(await find({ v: 1 })).to.deep.equal(['a', 'b']);
+    expect(await rejectionOf(find({ v: 1 }))).to.include(NOT_READY);
+    expect(await rejectionOf(system.pause({ machine: 'account', attributes: { v: 1 } }))).to.include(
+      NOT_READY,
+    );
+    expect((await system.count({ isPaused: true })).total).to.equal(0);
     expect(messagesOf('SYNOD_BAD_ATTRIBUTES').join()).to.match(/of Date for 'at'.*1000 values.*a promise/);
-    expect(messagesOf('SYNOD_ACTORS_UNINDEXED')).to.have.length(1);
-    for (const id of ['b', 'c']) await send(id, 'set', { v: 2 });
-    expect(await find({ v: 2 })).to.deep.equal(['b', 'c']);
-    expect(messagesOf('SYNOD_ACTORS_UNINDEXED')).to.have.length(1);
+    await send('b', 'set', { v: 2 });
+    expect((await rejectionOf(find({ v: 2 }))).message).to.include("such as 'c'");
+    await send('c', 'set', { v: 2 });
+    expect([await find({ v: 1 }), await find({ v: 2 })]).to.deep.equal([['a'], ['b', 'c']]);
   });
 
   it('warns if a deploy indexes stored actors by their children', async () => {
@@ -154,14 +160,14 @@ describe('searching by attribute', () => {
   it('tries unindexed actors again at the next start', async () => {
     let helper = (_: Snapshot): Data => expect.fail('not written yet');
     await open({ account: (snapshot: Snapshot) => helper(snapshot) }, { a: { v: 1 } });
-    expect(await find({ v: 1 })).to.deep.equal([]);
+    expect(await rejectionOf(find({ v: 1 }))).to.include(NOT_READY);
     helper = allData;
     await system.crash();
     await system.advance(100);
     expect(await find({ v: 1 })).to.deep.equal(['a']);
   });
 
-  it('lists stranded actors, which keep their attributes', async () => {
+  it('lists stranded actors, and rejects searches that could miss them', async () => {
     const attributes = { account: allData };
     const stranded = (filter = {}) => idsOf(system.list({ isStranded: true, ...filter }));
     await open(attributes, { a: { v: 1 }, b: { v: 1 }, c: { v: 2 } });
@@ -169,9 +175,7 @@ describe('searching by attribute', () => {
     expect(await stranded()).to.deep.equal([]);
     await deploy({ account: accountOf('2', 'settled'), attributes });
     expect(await stranded()).to.deep.equal(['b', 'c']);
-    expect(await find({ v: 1 })).to.deep.equal(['a', 'b']);
-    expect(await find({ v: 1 }, { isStranded: true })).to.deep.equal(['b']);
-    expect(messagesOf('SYNOD_ACTORS_UNINDEXED')).to.have.length(1);
+    expect(await rejectionOf(find({ v: 1 }))).to.include(NOT_READY);
 
     await system.advance(5000);
     await system.get('account', 'c').delete();
@@ -182,5 +186,6 @@ describe('searching by attribute', () => {
     expect(await stranded()).to.deep.equal(['a', 'b', 'c']);
     await deploy({ account, attributes });
     expect((await system.count({ isStranded: true })).total).to.equal(0);
+    expect(await find({ v: 1 })).to.deep.equal(['a', 'b']);
   });
 });
