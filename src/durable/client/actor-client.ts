@@ -14,6 +14,7 @@ import type { SavedMachine } from '../data/saved-machine.ts';
 import { fromStored } from '../data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../data/user-data.ts';
 import { BadSchemasError, type SchemaTable } from '../executor/module/schemas.ts';
+import { parse } from '../executor/module/validation.ts';
 import { DataLossError } from '../logic/errors.ts';
 import type { Outgoing } from '../logic/remote-actor.ts';
 import { checkNotStopEvent, withOrigin } from '../logic/responses.ts';
@@ -38,7 +39,6 @@ import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
 import type { Machines } from './stand-ins.ts';
 import type { ActorObserver } from './subscriptions.ts';
 import type { ApplicationTransaction, WriteInTransaction } from './types.ts';
-import { parse } from './validation.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 
@@ -142,6 +142,11 @@ export class ActorClient implements Outgoing {
     };
     if (name !== SYSTEM_NAME) gateway.join(SYSTEM_NAME, broadcasts);
     gateway.join(name, ...this.connections, this.#eventReads, ...others);
+  }
+
+  /** Whether this process lacks the machines module, as the command line does. {@link pack} then applies no schemas. */
+  get lacksSchemas(): boolean {
+    return Object.keys(this.#machines).length === 0;
   }
 
   /**

@@ -1,7 +1,7 @@
 import { SynodError } from '../../../actors/support/errors.ts';
-import { formatPath } from '../data/codec/data-loss.ts';
 import { describeThrown } from '../logic/thrown.ts';
 
+export { type DataIssue, InvalidDataError } from '../executor/module/validation.ts';
 export {
   ActorEndedError,
   ActorFailedError,
@@ -44,47 +44,6 @@ export class IdempotencyConflictError extends SynodError {
         ? `${actor} has accepted the event with this idempotency key from \`send\`, so there is no reply: use \`request\` for every call with the key`
         : `${actor} has accepted a different event with this idempotency key: repeat that event unchanged. Use a new key only if both events should take effect`,
     );
-  }
-}
-
-/** A part of an input or an event that does not match its schema. */
-export interface DataIssue {
-  /** The keys that lead to the part. Empty for the whole value. */
-  readonly path: readonly (string | number)[];
-  /** The message of the schema library, which may quote the value. */
-  readonly message: string;
-}
-
-/** The call was rejected because its input or event does not match the machine's `schemas`. This call had no effect. */
-export class InvalidDataError extends SynodError {
-  readonly #issues: readonly DataIssue[];
-
-  /** @param listed The types in `events`, if the type of the event is not among them. */
-  constructor(
-    actor: string,
-    what: 'event' | 'input',
-    issues: readonly DataIssue[],
-    listed?: readonly string[],
-  ) {
-    const paths = new Set(issues.map(({ path }) => formatPath([what, ...path])));
-    const problem = listed
-      ? `the event's type is not listed in the schemas, which list ${listed.join(', ') || 'none'}`
-      : `the schemas reject ${[...paths].join(', ')}`;
-    // The caller checks the value before the actor's shard could recognize a repetition.
-    const earlier =
-      what === 'input'
-        ? 'An earlier call may have started the actor'
-        : 'If the call has an idempotency key, keep it: an earlier call with that key may have taken effect';
-    super(
-      'SYNOD_INVALID_DATA',
-      `This call was not sent to ${actor}, because ${problem}. Correct the ${what}, or the schemas. ${earlier}`,
-    );
-    this.#issues = issues;
-  }
-
-  /** The first 20 issues. This is a getter, so that logging the error prints no rejected value. */
-  get issues(): readonly DataIssue[] {
-    return this.#issues;
   }
 }
 

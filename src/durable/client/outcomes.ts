@@ -1,11 +1,9 @@
 import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
-import { inert } from '../../../actors/support/inert.ts';
-import { UnhandledRequestError } from '../logic/actor-errors.ts';
-import { type ActorKey, keyOf } from '../messages/addresses.ts';
+import { describeActor, UnhandledRequestError } from '../logic/actor-errors.ts';
+import { keyOf } from '../messages/addresses.ts';
 import type { Rejection } from '../messages/client-messages.ts';
 import type { Operation } from '../messages/operations.ts';
 import { queueOfSemaphore } from '../messages/queues.ts';
-import { SCHEDULE_MACHINE } from '../messages/schedules.ts';
 import {
   ActorEndedError,
   ActorFailedError,
@@ -14,6 +12,8 @@ import {
   MailboxFullError,
   NoSuchActorError,
 } from './errors.ts';
+
+export { describeActor };
 
 const NAMES: Partial<Record<Operation['kind'], string>> = {
   start: 'the start of',
@@ -26,10 +26,6 @@ const NAMES: Partial<Record<Operation['kind'], string>> = {
   read: 'a read of',
   subscribe: 'a subscription to',
 };
-
-export function describeActor([machine, id]: ActorKey): string {
-  return `${machine === SCHEDULE_MACHINE ? 'the schedule' : machine} '${inert(id)}'`;
-}
 
 export function describeOperation(operation: Operation): string {
   if (operation.kind === 'steer')

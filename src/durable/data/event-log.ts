@@ -4,7 +4,7 @@ import type { Queue } from '../../../machines/shared/queue.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import type { PackedEmit } from '../messages/emitted-events.ts';
 import { PLAIN, tupleOf } from '../messages/format.ts';
-import { type Put, put, readValue, TABLES } from './records.ts';
+import { put, readValue, TABLES } from './records.ts';
 
 /** No event has this position, so its key holds the {@link LogHead}. */
 export const HEAD = 0;
@@ -86,7 +86,10 @@ export function readOffsetFloor(journal: JournalView): number {
  * What a restore writes to each shard. The shard replaces it with the actual floor when it starts, because that floor
  * depends on the time, and the nodes of a cluster must be restored to identical records.
  */
-export const RESTORE_MARK: Put = { key: [TABLES.restoreFloor], value: pack(0) };
+export const RESTORE_MARK: { readonly key: JournalKey; readonly value: Uint8Array } = {
+  key: [TABLES.restoreFloor],
+  value: pack(0),
+};
 
 /** Returns 0 for the {@link RESTORE_MARK}, and undefined if the data has never been restored. */
 export function readRestoreFloor(journal: JournalView): number | undefined {

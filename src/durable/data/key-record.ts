@@ -48,14 +48,15 @@ export function erasedKey(record: KeyRecord): KeyRecord {
  * @param origin For a relayed call: the caller whose keys are separate from all others, and the event that it has sent.
  */
 export function keyedOperation(
-  { machine, id, data }: Pick<EventOperation, 'machine' | 'id' | 'data'>,
+  { machine, id, data, isUnchecked }: Pick<EventOperation, 'machine' | 'id' | 'data' | 'isUnchecked'>,
   idempotencyKey: string,
   awaits: Milestone,
   origin?: { readonly caller: string | undefined; readonly data: Uint8Array },
 ): KeyedOperation {
   const scope = origin?.caller === undefined ? [] : [origin.caller];
   const hash = hashOf(JSON.stringify([machine, id, idempotencyKey, ...scope]));
-  return { kind: 'keyed', machine, id, data, hash, digest: digestOf(origin?.data ?? data), awaits };
+  const digest = digestOf(origin?.data ?? data);
+  return { kind: 'keyed', machine, id, data, hash, digest, awaits, ...(isUnchecked && { isUnchecked }) };
 }
 
 /** Returns whether the outcome of a key's first call is still unknown. */

@@ -1,8 +1,15 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import { inert } from '../../../actors/support/inert.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import type { RetryRejection } from '../messages/client-messages.ts';
+import { SCHEDULE_MACHINE } from '../messages/schedules.ts';
 import { describeFailure, stackOf } from './thrown.ts';
 
 // The errors that both callers and machines receive from an actor.
+
+export function describeActor([machine, id]: ActorKey): string {
+  return `${machine === SCHEDULE_MACHINE ? 'the schedule' : machine} '${inert(id)}'`;
+}
 
 /** The actor does not exist: it was never started, or it was stopped. */
 export class NoSuchActorError extends SynodError {

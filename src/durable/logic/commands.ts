@@ -29,9 +29,12 @@ const TYPES: ReadonlySet<string> = new Set<Command['type']>([
 /** An input for `startActor` that has been packed already. */
 export class PackedInput {
   readonly bytes: Uint8Array;
+  /** See `Checkable`. */
+  readonly isUnchecked: boolean;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, isUnchecked = false) {
     this.bytes = bytes;
+    this.isUnchecked = isUnchecked;
   }
 }
 

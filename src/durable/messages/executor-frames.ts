@@ -154,7 +154,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       fired: WITH_STATE,
       joined: { ...OF_ACTOR, type: PLAIN, value: PLAIN, handledError: mapOf() },
       interrupted: OF_ACTOR,
-      skipped: OF_ACTOR,
+      skipped: { ...OF_ACTOR, error: PLAIN },
       stopped: OF_ACTOR,
       serviceHeld: OF_ACTOR,
       pinned: OF_ACTOR,

@@ -479,7 +479,9 @@ export type Report =
    */
   | (ForActivation & { readonly kind: 'interrupted' })
   /** `skipped`: the receiving child does not exist, or the sending child or timer was cancelled. */
-  | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
+  /** `error` is set if the schemas have rejected the event. */
+  | (ForActivation & { readonly kind: 'skipped'; readonly error?: Uint8Array | undefined })
+  | (ForActivation & { readonly kind: 'stopped' })
   /** The actor has acquired something between macrosteps that an eviction would lose. */
   | (ForActivation & { readonly kind: 'pinned' })
   /** A child of the actor waits for a service that cannot finish during the drain. */

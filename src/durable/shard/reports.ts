@@ -142,7 +142,7 @@ export class Reports {
         this.#applyJoined(actor, report);
         return;
       case 'skipped':
-        this.#applySkip(actor);
+        this.#applySkip(actor, report);
         return;
       case 'paused':
       case 'resumed':
@@ -192,10 +192,13 @@ export class Reports {
     });
   }
 
-  #applySkip(actor: ManagedActor): void {
+  #applySkip(actor: ManagedActor, { error }: ReportOf<'skipped'>): void {
     const { runner, watchers } = this.#options;
-    const { operation } = actor.mailbox.at(0)!;
-    if (!isCancel(operation)) {
+    const { operation, caller } = actor.mailbox.at(0)!;
+    if (error !== undefined) {
+      runner.reject(actor, operation, 'rejected', caller !== undefined);
+      runner.complete(actor, { kind: 'failed', error: new Uint8Array(error) });
+    } else if (!isCancel(operation)) {
       watchers.releaseLink(actor, operation);
       runner.discard(actor, 'noActor');
     } else if (actor.record!.wasCancelled) {

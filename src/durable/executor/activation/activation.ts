@@ -45,7 +45,7 @@ import type { Successors } from '../instance/successors.ts';
 import type { TermTracker } from '../module/attributes.ts';
 import { ActivationMonitor, type Monitoring } from '../monitoring/activation-monitor.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
-import { deliveryOf, operationOfInput } from './conversions.ts';
+import { checkedDelivery, deliveryOf, operationOfInput } from './conversions.ts';
 import { DeferredStarts } from './deferred-starts.ts';
 import { InstanceServices, type InstanceServicesOptions } from './instance-services.ts';
 import { JoinedMacrosteps } from './joined-macrosteps.ts';
@@ -196,9 +196,15 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   /**
    * Returns the unpacked input or event of an operation, or undefined if the actor is stranded instead.
-   * @throws Error if a codec is missing or throws.
+   * @throws Error if a codec is missing or throws, or the schemas do not accept an unchecked input.
    */
   unpack(operation: MachineOperation, origin: Origin): Delivery | undefined {
+    const delivery = this.#decode(operation, origin);
+    const isUnchecked = 'isUnchecked' in operation && operation.isUnchecked;
+    return delivery && isUnchecked ? checkedDelivery(this.key, delivery, this.deployed) : delivery;
+  }
+
+  #decode(operation: MachineOperation, origin: Origin): Delivery | undefined {
     if (operation.kind === 'start') this.#snapshots.spareBytes -= operation.data?.byteLength ?? 0;
     try {
       return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.outgoing);
@@ -247,7 +253,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
       this.save();
       if (this.#isOver) return false;
     }
-    this.outbox.report({ kind: 'skipped', activation: this.number });
+    const error = 'rejection' in delivery ? delivery.rejection : undefined;
+    this.outbox.report({ kind: 'skipped', activation: this.number, ...(error && { error }) });
     return false;
   }
 

@@ -11,13 +11,15 @@ import { checkNotStopEvent, isStopEvent, REPLY_TO, RESPONSE, type Response } fro
 import { ATTEMPT_ENDED } from '../../logic/retry/attempt-host.ts';
 import { describeThrown } from '../../logic/thrown.ts';
 import type { ActorKey, ChildPath, Watcher } from '../../messages/addresses.ts';
-import { isInvocationPath, keyOf, ownerOf } from '../../messages/addresses.ts';
+import { isInvocationPath, keyOf, machineOf, ownerOf } from '../../messages/addresses.ts';
 import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
 import type { SentReport } from '../../messages/executor-messages.ts';
 import { type InputOperation, partiesOf } from '../../messages/operations/input.ts';
 import type { Operation } from '../../messages/operations.ts';
 import { isInput, type MachineOperation } from '../../messages/operations.ts';
 import type { Delivery, Input } from '../instance/family.ts';
+import type { UserCode } from '../module/machines-module.ts';
+import { parse } from '../module/validation.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 const REPLY: PackOptions = { pathOf: ([, ...path]) => ['reply', ...path] };
@@ -51,6 +53,26 @@ export function deliveryOf(
     event = Object.assign(Object.isExtensible(event) ? event : { ...event }, { [REPLY_TO]: replyTo });
   }
   return { path, event, child: parties?.sender, receiver: parties?.receiver };
+}
+
+/**
+ * Applies the schemas to a delivery whose sender could not.
+ * @throws Error if they do not accept the input of a start.
+ */
+export function checkedDelivery(
+  key: ActorKey,
+  delivery: Delivery,
+  { code, data }: { readonly code: Pick<UserCode, 'schemas'>; readonly data: UserData },
+): Delivery {
+  const schemas = code.schemas.get(machineOf(key));
+  if (schemas === undefined) return delivery;
+  if ('input' in delivery) return { input: parse(schemas, key, 'input', delivery.input) };
+  if (!('event' in delivery) || delivery.path.length > 0) return delivery;
+  try {
+    return { ...delivery, event: parse(schemas, key, 'event', delivery.event) as EventObject };
+  } catch (error) {
+    return { path: delivery.path, timer: NO_TIMER, rejection: data.packThrown(error) };
+  }
 }
 
 /**
@@ -126,6 +148,7 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
         id,
         data:
           command.input instanceof PackedInput ? command.input.bytes : data.pack(to, command.input, INPUT),
+        ...(command.input instanceof PackedInput && command.input.isUnchecked && { isUnchecked: true }),
         owner: command.isCall && ownerOf(watcher),
         ...(command.isCall && { caller: keyOf(watcher) }),
       };

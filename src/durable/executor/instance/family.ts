@@ -83,7 +83,9 @@ export type Input = {
 );
 
 /** An input, or the `input` with which the machine starts. */
-export type Delivery = Input | { readonly input: unknown };
+export type Delivery =
+  /** `rejection` is the packed error of an event that the schemas have rejected. Such a delivery has no receiver. */
+  (Input & { readonly rejection?: Uint8Array }) | { readonly input: unknown };
 
 /**
  * How a macrostep treats the children that it creates.

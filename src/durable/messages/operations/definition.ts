@@ -10,6 +10,12 @@ export interface Addressed {
   readonly trace?: TraceContext | undefined;
 }
 
+/** The fields of an operation whose data is subject to the `schemas` of its machine. */
+export interface Checkable extends Addressed {
+  /** Set by a sender that lacks the machines module. The executor then applies the schemas, before the macrostep. */
+  readonly isUnchecked?: true | undefined;
+}
+
 /**
  * What an operation does in its actor's mailbox.
  *

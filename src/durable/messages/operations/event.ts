@@ -1,14 +1,14 @@
 import { type ActorKey, type ChildPath, WATCHER, type Watcher } from '../addresses.ts';
 import { PLAIN } from '../format.ts';
 import { TRACE_CONTEXT } from '../trace-context.ts';
-import { type Addressed, type Definition, FOR_PATH } from './definition.ts';
+import { type Addressed, type Checkable, type Definition, FOR_PATH } from './definition.ts';
 
 /**
  * An event for an actor. The caller of `send` is notified when the event is stored, and the caller of `ask`
  * receives the resulting snapshot. A `post` has no waiting caller, so a rejected `post` always becomes a dead
  * letter.
  */
-export interface EventOperation extends Addressed {
+export interface EventOperation extends Checkable {
   readonly kind: 'send' | 'ask' | 'post';
   /** The event. */
   readonly data: Uint8Array;
@@ -37,6 +37,7 @@ export const EVENT: Definition<EventOperation, 'machine'> = {
     wantsResponse: PLAIN,
     receiptPath: PLAIN,
     isImpatient: PLAIN,
+    isUnchecked: PLAIN,
   },
   writes: true,
   role: 'machine',

@@ -1,12 +1,12 @@
 import { PLAIN } from '../format.ts';
 import { TRACE_CONTEXT } from '../trace-context.ts';
-import { ADDRESSED, type Addressed, type Definition } from './definition.ts';
+import { ADDRESSED, type Checkable, type Definition } from './definition.ts';
 
 /** What a call waits for: that its event is stored, that it is processed, or that the machine responds to it. */
 export type Milestone = 'acceptance' | 'processing' | 'response';
 
 /** A call with an idempotency key. The shard turns it into an {@link EventOperation}, unless it knows the key. */
-export interface KeyedOperation extends Addressed {
+export interface KeyedOperation extends Checkable {
   readonly kind: 'keyed';
   /** The event. */
   readonly data: Uint8Array;
@@ -28,6 +28,7 @@ export const KEYED: Definition<KeyedOperation, 'none'> = {
     trace: TRACE_CONTEXT,
     awaits: PLAIN,
     isRepeated: PLAIN,
+    isUnchecked: PLAIN,
   },
   writes: true,
   role: 'none',

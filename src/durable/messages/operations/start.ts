@@ -1,8 +1,8 @@
 import type { ActorKey } from '../addresses.ts';
 import { PLAIN } from '../format.ts';
-import { ADDRESSED, type Addressed, type Definition, TRACE_AFTER_4 } from './definition.ts';
+import { ADDRESSED, type Checkable, type Definition, TRACE_AFTER_4 } from './definition.ts';
 
-export interface StartOperation extends Addressed {
+export interface StartOperation extends Checkable {
   readonly kind: 'start';
   /** The input. */
   readonly data: Uint8Array;
@@ -14,7 +14,15 @@ export interface StartOperation extends Addressed {
 }
 
 export const START: Definition<StartOperation, 'machine'> = {
-  layout: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4, owner: PLAIN, caller: PLAIN, acceptedMs: PLAIN },
+  layout: {
+    ...ADDRESSED,
+    data: PLAIN,
+    ...TRACE_AFTER_4,
+    owner: PLAIN,
+    caller: PLAIN,
+    acceptedMs: PLAIN,
+    isUnchecked: PLAIN,
+  },
   writes: true,
   role: 'machine',
 };

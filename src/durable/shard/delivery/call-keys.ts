@@ -188,8 +188,9 @@ export class CallKeys {
 }
 
 /** Returns the event of a call, without an address for its outcome. */
-export function eventOf({ machine, id, data, awaits, trace }: KeyedOperation): EventOperation {
-  const event = { kind: awaits === 'acceptance' ? 'send' : 'ask', machine, id, data, path: [] } as const;
+export function eventOf({ machine, id, data, awaits, trace, isUnchecked }: KeyedOperation): EventOperation {
+  const kind = awaits === 'acceptance' ? 'send' : 'ask';
+  const event = { kind, machine, id, data, path: [], ...(isUnchecked && { isUnchecked }) } as const;
   return withTrace<EventOperation>(awaits === 'response' ? { ...event, wantsResponse: true } : event, trace);
 }
 

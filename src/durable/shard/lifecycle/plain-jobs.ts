@@ -33,7 +33,7 @@ export class PlainJobs {
   /** Returns the state to store after a `start`, or undefined if an executor must process that entry. */
   stateAfter(
     { key, name }: ManagedActor,
-    { data, trace }: StartOperation,
+    { data, trace, isUnchecked }: StartOperation,
     { acceptedMs, wasSent }: Entry,
   ): State | undefined {
     const { summaryOf, loads, streams, timeMs } = this.#options;
@@ -42,8 +42,8 @@ export class PlainJobs {
     // The job must not overtake an earlier start for the same queue. Only a job shows its queue in advance.
     for (const machine of loads.startingMachines)
       if ((summaryOf(machine)?.jobQueue ?? summary.jobQueue) === summary.jobQueue) return undefined;
-    // Only executors create spans.
-    if (trace !== undefined || (data?.byteLength ?? 0) > INPUT_BYTES_MAX) return undefined;
+    // Only executors create spans and apply schemas.
+    if (trace !== undefined || isUnchecked || (data?.byteLength ?? 0) > INPUT_BYTES_MAX) return undefined;
     const { job, version } = summary;
     const decoded = this.#decode(data);
     if (decoded === undefined) return undefined;

@@ -86,7 +86,7 @@ const SCHEDULES = required(optionsOf({ schedule: text, valueBytesMax: VALUE_BYTE
 const SCHEDULE = required(optionsOf({ schedule: required(text) }));
 const SET_SCHEDULE = required(optionsOf({ schedule: required(text), definition: required(anything) }));
 const UPDATE_SCHEDULE = required(optionsOf({ schedule: required(text), changes: required(anything) }));
-const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE'];
+const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE', 'SYNOD_INVALID_DATA'];
 const checkEvent = eventCheck('xstate.');
 
 /** The actors of a running system, or of a data folder, which has no client. */
@@ -208,7 +208,14 @@ export class LocalOperator implements Operator {
     const value = eventFromJson(event);
     const data = client.pack(key, 'event', value);
     const isPaused = await this.#isPaused(key);
-    const sent = { kind: isPaused ? 'send' : 'ask', machine, id, data, path: [] } as const;
+    const sent = {
+      kind: isPaused ? 'send' : 'ask',
+      machine,
+      id,
+      data,
+      path: [],
+      ...(client.lacksSchemas && { isUnchecked: true as const }),
+    } as const;
     const awaits = isPaused ? 'acceptance' : 'processing';
     const operation =
       idempotencyKey === undefined ? sent : client.withKey(sent, value, idempotencyKey, awaits);

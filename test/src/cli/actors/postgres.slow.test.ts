@@ -72,7 +72,7 @@ describe('the command line on PostgreSQL', () => {
     expect((await copy.count({ machine: 'note', attributes: { kind: 'note' } }, PATIENT)).total).to.equal(3);
   });
 
-  it('warns that a backup is of a standby, or has calls from SQL that no schema has checked', async () => {
+  it('warns that a backup is of a standby', async () => {
     await createByHand('doubts');
     const warningsOf = async (url: string) => {
       const file = join(workplace.path, 'doubts');
@@ -85,12 +85,11 @@ describe('the command line on PostgreSQL', () => {
         'doubts',
       ]);
       expect(status, stderr).to.equal(0);
-      return stderr.match(/standby|without validation/g) ?? [];
+      return stderr.match(/standby/g) ?? [];
     };
     expect(await warningsOf(urlOf('reader'))).to.deep.equal([]);
-    await server().query(`SELECT doubts.send('note', 'a', '{"type": "file"}')`);
     await using standby = await server().startStandby();
-    expect(await warningsOf(standby.url)).to.deep.equal(['standby', 'without validation']);
+    expect(await warningsOf(standby.url)).to.deep.equal(['standby']);
   });
 
   it('serves the HTTP API from a running and from a connected system', async () => {

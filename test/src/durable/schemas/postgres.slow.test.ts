@@ -1,17 +1,21 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
+import { postgresSettings } from '../../../../src/durable/backends/postgres/options.ts';
+import { backUpSchema } from '../../../../src/durable/backends/postgres/stored/back-up.ts';
 import { temporaryFolder } from '../../../../src/support/temporary-folder.ts';
 import { codeOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
+import { Workplace } from '../../cli/synod-process.ts';
 import { STEADY_LEASE } from '../harness.ts';
 import { all } from '../operating/systems.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
+const QUIET = { onActorFailed() {}, onDeadLetter() {} };
 
 describe('schemas on PostgreSQL', () => {
   const server = usePostgres();
@@ -90,5 +94,62 @@ describe('schemas on PostgreSQL', () => {
     await using restored = await createActorSystem<Machines>({ machines, dataDir });
     const { context } = await restored.get('order', 'o').getSnapshot(PATIENT);
     expect(context.events).to.deep.equal([{ type: 'pay', card: '#1' }]);
+  });
+
+  it('check the rows of a backup that was made without them, after the restore', async () => {
+    const { options, run } = newSchema();
+    await (await createActorSystem<Machines>(options)).close();
+    await run(
+      start({ item: ' book ' }),
+      send({ type: 'pay' }),
+      send({ type: 'pay', card: 1 }, "'bad'"),
+      send({ type: 'pay', card: '1' }),
+      send({ type: 'pay', card: '2' }, "'good'"),
+      `start('order', 'bad', '{"item": 1}')`,
+    );
+    await using folder = await temporaryFolder();
+    const [file, dataDir] = [join(folder.path, 'backup'), join(folder.path, 'data')];
+    await backUpSchema(postgresSettings(options.postgres), file, {});
+    await restoreBackup({ file, dataDir });
+    await using restored = await createActorSystem<Machines>({ machines, dataDir, ...QUIET });
+    expect((await restored.get('order', 'o').getSnapshot(PATIENT)).context).to.deep.equal({
+      input: { item: 'book' },
+      events: ['#1', '#2'].map((card) => ({ type: 'pay', card })),
+    });
+    const letters = await all(restored.deadLetters());
+    expect(letters.map(({ reason }) => reason)).to.deep.equal(['rejected', 'rejected']);
+    expect((await restored.get('order', 'bad').describe(PATIENT)).error).to.include({
+      code: 'SYNOD_INVALID_DATA',
+    });
+  });
+
+  it('check the events and the inputs of schedules that the command line sends', async () => {
+    const { options } = newSchema();
+    await using system = await createActorSystem<Machines>({ ...options, ...QUIET });
+    const actor = await system.start('order', { id: 'o', input: { item: 'book' }, ...PATIENT });
+    using workplace = new Workplace();
+    const synod = (...words: string[]) =>
+      workplace.run([...words, '--postgres', server().url, '--schema', options.postgres.schema]);
+    const sendEvent = (card: unknown, ...flags: string[]) =>
+      synod('actors', 'send', 'order', 'o', JSON.stringify({ type: 'pay', card }), ...flags);
+    for (const flags of [[], ['--idempotency-key', 'k']]) {
+      const { status, stderr } = await sendEvent(1, ...flags);
+      expect(status).to.not.equal(0);
+      expect(stderr).to.include('the schemas reject event.card').and.not.include('has failed');
+    }
+    await sendEvent('1');
+    expect((await actor.getSnapshot(PATIENT)).context.events).to.deep.equal([{ type: 'pay', card: '#1' }]);
+
+    const definition = JSON.stringify({ machine: 'order', cron: '* * * * * *', input: { item: ' pen ' } });
+    const { status, stderr } = await synod('schedules', 'set', 's', definition);
+    expect(status, stderr).to.equal(0);
+    const schedule = system.schedule('s');
+    const inputOf = async (id: string) => (await system.get('order', id).getSnapshot(PATIENT)).context.input;
+    await until(async () => (await schedule.describe(PATIENT)).lastRun !== undefined);
+    const described = await schedule.describe(PATIENT);
+    expect(described).to.not.have.property('isInputUnchecked');
+    await until(async () => (await system.count({ machine: 'order' }, PATIENT)).total === 2);
+    for (const { id } of [described.lastRun!, await schedule.runNow(PATIENT)])
+      expect(await inputOf(id)).to.deep.equal({ item: 'pen' });
   });
 });

@@ -166,7 +166,7 @@ describe('schemas', () => {
     await send();
     await system.deploy({ machines });
     expect((await rejectionOf(send())).message).to.match(
-      /^This call was not sent .* key may have taken effect/,
+      /^This call was not delivered .* key may have taken effect/,
     );
     expect((await rejectionOf(start())).message).to.include('An earlier call may have started the actor');
   });

@@ -253,11 +253,6 @@ describe('createHandler', () => {
       'a POST that reads': [() => post('cart/c', ADD), 405, 'GET, HEAD, OPTIONS'],
       'a malformed id': [() => get('cart/%ff'), 400, 'percent-encoded'],
       'a long id': [() => get(`cart/${'x'.repeat(513)}`), 400, 'id: expected'],
-      'an offset that no event has had': [
-        () => get('cart/c/events', { 'last-event-id': `${2 ** 52}` }),
-        410,
-        'offset',
-      ],
       'a malformed offset': [() => get('cart/c/events', { 'last-event-id': '1e3' }), 400, 'offset'],
       'an empty key': [send(ADD, { 'idempotency-key': '' }), 400, 'Idempotency-Key: expected'],
       'a long key': [send(ADD, { 'idempotency-key': 'k'.repeat(513) }), 400, 'Idempotency-Key: expected'],

@@ -134,6 +134,9 @@ describe('the streams of createHandler', () => {
     const behind = await handler(get(`cart/${cart.id}/events`));
     await cart.send({ type: 'shout', count: EVENTS_MAX + 1 });
     expect(await outcomeOf(handler(get(`cart/${cart.id}/events?after=0`)))).to.equal('410 SYNOD_EVENTS_GONE');
+    // The offsets after a restore are this large.
+    const restored = get(`cart/${cart.id}/events?after=${2 ** 52}`);
+    expect(await outcomeOf(handler(restored))).to.equal('410 SYNOD_EVENTS_GONE');
     expect(await all(messagesOf(behind))).to.containSubset([
       { event: 'failure', data: { error: { code: 'SYNOD_EVENTS_GONE', status: 410 } } },
     ]);

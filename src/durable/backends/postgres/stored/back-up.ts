@@ -8,7 +8,7 @@ import { Keyring } from '../../../../support/keyring.ts';
 import type { StoredRecord } from '../../../data/backup-pages.ts';
 import { KEPT_TABLES } from '../../../data/backup-tables.ts';
 import { readValue, TABLES } from '../../../data/records.ts';
-import { OPERATION } from '../../../messages/operations.ts';
+import { OPERATION, type Operation } from '../../../messages/operations.ts';
 import { RESTORED } from '../../../shard/delivery/stored-operations.ts';
 import { PROGRESS } from '../../../shard/state/index-records.ts';
 import type { ActorBackup } from '../../../system/back-up.ts';
@@ -26,13 +26,11 @@ interface BackUpOptions extends TransactionLimits, Progress {
 
 const OF_STANDBY =
   'the server is a standby, so the backup lacks the calls that it has not replayed yet. To include every acknowledged call, back up the primary';
-const UNCHECKED_ROWS =
-  'the backup has undelivered calls from SQL, which a restored system accepts without validation. If your machines have `schemas`, call system.backUp instead';
 
 /**
  * Writes a backup of a schema, in which each shard takes the place of a thread. A snapshot of the database is a
  * consistent cut, because no message leaves a shard before its commit.
- * @param validator Checks the rows that are still in the inbox, which a restored system accepts as they are.
+ * @param validator Checks the rows that are still in the inbox. Without one, the restored system checks them.
  */
 export async function backUpSchema(
   settings: PostgresSettings,
@@ -47,7 +45,6 @@ export async function backUpSchema(
     await using snapshot = await Snapshot.open(settings, options);
     const { onDoubt } = options;
     if (onDoubt && (await snapshot.isOfStandby())) onDoubt(OF_STANDBY);
-    if (onDoubt && (await snapshot.hasUncheckedRows())) onDoubt(UNCHECKED_ROWS);
     const current = settings.encryption?.current ?? snapshot.keyName;
     const keyring =
       current === undefined ? undefined : new Keyring({ keys: settings.encryption!.keys, current });
@@ -88,8 +85,17 @@ async function* journalOf(
   for await (const rows of snapshot.inbox(shard))
     yield rows.map((row) => [
       [TABLES.forward, RESTORED, ++lastRestored, ...timeOf(row)],
-      pack(OPERATION.encode(storedOperationOf(row, validator).operation)),
+      pack(OPERATION.encode(restoredOperationOf(row, validator))),
     ]);
+}
+
+function restoredOperationOf(row: InboxRow, validator: Validator | undefined): Operation {
+  const { operation } = storedOperationOf(row, validator);
+  if (validator !== undefined || row.kind === 'packed') return operation;
+  const { kind } = operation;
+  return kind === 'start' || kind === 'post' || kind === 'keyed'
+    ? { ...operation, isUnchecked: true }
+    : operation;
 }
 
 /** Returns the end of a row's key, if it has a time. A direct `INSERT` can give it any. */

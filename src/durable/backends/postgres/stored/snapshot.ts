@@ -58,12 +58,6 @@ export class Snapshot implements AsyncDisposable {
     return (await this.#transaction.query<{ id: string | null }>(select)).flatMap(({ id }) => id ?? []);
   }
 
-  /** Returns whether the inbox has rows from the SQL functions, to which no schema has been applied yet. */
-  async hasUncheckedRows(): Promise<boolean> {
-    const select = `SELECT FROM ${this.#transaction.schema}.inbox WHERE operation IS NULL LIMIT 1`;
-    return (await this.#transaction.query(select)).length > 0;
-  }
-
   /** Yields the records of a shard in key order: all of them, or those whose keys extend a prefix. */
   async *records(shard: number, ...prefix: JournalKey): AsyncGenerator<StoredRecord[]> {
     const { start, end } = boundsBelow(prefix);

@@ -1,20 +1,62 @@
 import { types } from 'node:util';
 import type { EventObject } from 'xstate';
-import { CANCEL } from '../../../actors/xstate/machines.ts';
-import { isPlainObject } from '../executor/module/config.ts';
+import { SynodError } from '../../../../actors/support/errors.ts';
+import { CANCEL } from '../../../../actors/xstate/machines.ts';
+import { formatPath } from '../../data/codec/data-loss.ts';
+import { describeActor } from '../../logic/actor-errors.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
+import { isPlainObject } from './config.ts';
 import {
   BadSchemasError,
   type MachineSchemas,
   type StandardIssue,
   type StandardResult,
   type StandardSchema,
-} from '../executor/module/schemas.ts';
-import type { ActorKey } from '../messages/addresses.ts';
-import { type DataIssue, InvalidDataError } from './errors.ts';
-import { describeActor } from './outcomes.ts';
+} from './schemas.ts';
 
 /** The sender decides the number of issues and their keys, so an error keeps only this much. */
 const ISSUES = { countMax: 20, depthMax: 20, keyLengthMax: 100 };
+
+/** A part of an input or an event that does not match its schema. */
+export interface DataIssue {
+  /** The keys that lead to the part. Empty for the whole value. */
+  readonly path: readonly (string | number)[];
+  /** The message of the schema library, which may quote the value. */
+  readonly message: string;
+}
+
+/** The call was rejected because its input or event does not match the machine's `schemas`. This call had no effect. */
+export class InvalidDataError extends SynodError {
+  readonly #issues: readonly DataIssue[];
+
+  /** @param listed The types in `events`, if the type of the event is not among them. */
+  constructor(
+    actor: string,
+    what: 'event' | 'input',
+    issues: readonly DataIssue[],
+    listed?: readonly string[],
+  ) {
+    const paths = new Set(issues.map(({ path }) => formatPath([what, ...path])));
+    const problem = listed
+      ? `the event's type is not listed in the schemas, which list ${listed.join(', ') || 'none'}`
+      : `the schemas reject ${[...paths].join(', ')}`;
+    // The caller checks the value before the actor's shard could recognize a repetition.
+    const earlier =
+      what === 'input'
+        ? 'An earlier call may have started the actor'
+        : 'If the call has an idempotency key, keep it: an earlier call with that key may have taken effect';
+    super(
+      'SYNOD_INVALID_DATA',
+      `This call was not delivered to ${actor}, because ${problem}. Correct the ${what}, or the schemas. ${earlier}`,
+    );
+    this.#issues = issues;
+  }
+
+  /** The first 20 issues. This is a getter, so that logging the error prints no rejected value. */
+  get issues(): readonly DataIssue[] {
+    return this.#issues;
+  }
+}
 
 /**
  * Returns the value that a machine receives for an input or an event.
