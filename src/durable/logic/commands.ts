@@ -29,12 +29,9 @@ const TYPES: ReadonlySet<string> = new Set<Command['type']>([
 /** An input for `startActor` that has been packed already. */
 export class PackedInput {
   readonly bytes: Uint8Array;
-  /** See `Checkable`. */
-  readonly isUnchecked: boolean;
 
-  constructor(bytes: Uint8Array, isUnchecked = false) {
+  constructor(bytes: Uint8Array) {
     this.bytes = bytes;
-    this.isUnchecked = isUnchecked;
   }
 }
 

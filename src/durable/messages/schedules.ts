@@ -13,8 +13,6 @@ export interface RunTemplate {
   readonly machine: string;
   /** Stays packed, so that a schedule needs none of the user's codecs. */
   readonly input: Uint8Array;
-  /** Set if no schema has been applied to the input. Each run then checks it. */
-  readonly isInputUnchecked?: true | undefined;
 }
 
 export interface StoredDefinition extends RunTemplate {

@@ -74,10 +74,9 @@ export class ScheduleClient {
       ([name, value]) => value !== undefined || name === 'input',
     );
     const only = entries.map(([name]) => name as keyof StoredDefinition);
-    if (only.includes('input')) only.push('isInputUnchecked');
     await this.#calls.inOrder(id, options, async (limits) => {
       const { context, description } = await readSchedule(this.#options.reader, id, waitOptionsOf(limits));
-      const { isInputUnchecked: _, ...stored } = context.definition;
+      const stored = context.definition;
       const given = { ...stored, input: description.input, ...Object.fromEntries(entries) };
       // The stored input has passed through the schemas of its machine, which may have transformed it.
       const isInputChecked = only.includes('input') || given.machine !== stored.machine;
@@ -115,10 +114,10 @@ export class ScheduleClient {
         context,
         description: { blocked },
       } = await readSchedule(reader, id, waitOptionsOf(limits));
-      const { machine, input, isInputUnchecked } = context.definition;
+      const { machine, input } = context.definition;
       if (blocked !== undefined) throw new SynodError('SYNOD_SCHEDULE_BLOCKED', blocked.message);
       const run = { machine, id: `${id}@manual-${makeId().slice(-12)}` };
-      await this.#submit({ kind: 'start', ...run, data: input, isUnchecked: isInputUnchecked }, limits);
+      await this.#submit({ kind: 'start', ...run, data: input }, limits);
       await this.#ask(id, { type: 'ran', ...run }, limits);
       return [machine, run.id];
     });
@@ -132,7 +131,7 @@ export class ScheduleClient {
 
   async #isStored(id: string, definition: StoredDefinition, limits: CallLimits): Promise<boolean> {
     const { reader } = this.#options;
-    const unpacked = ({ isInputUnchecked: _, ...one }: StoredDefinition): object => ({
+    const unpacked = (one: StoredDefinition): object => ({
       ...one,
       input: reader.data.unpack(one.input, true),
     });
@@ -167,14 +166,7 @@ export class ScheduleClient {
         '',
         'input: expected at most 1 MiB for a schedule. Let each run load its data instead',
       );
-    return {
-      machine,
-      input,
-      cron: given.cron,
-      timeZone,
-      overlaps,
-      ...(client.lacksSchemas && { isInputUnchecked: true }),
-    };
+    return { machine, input, cron: given.cron, timeZone, overlaps };
   }
 
   async #ask(id: string, event: ScheduleEvent, limits: CallLimits): Promise<Reply> {

@@ -27,8 +27,7 @@ export function withNext(
 export function withOccurrence(context: ScheduleContext, nowMs: number): ScheduleContext {
   const { definition, nextAt } = context;
   if (nextAt === undefined) return context;
-  const { machine, input, isInputUnchecked } = definition;
-  const { due = { machine, input, ...(isInputUnchecked && { isInputUnchecked }), at: nextAt } } = context;
+  const { due = { machine: definition.machine, input: definition.input, at: nextAt } } = context;
   return { ...context, due, lastDueAt: nextAt, taken: withSpan(takenOf(context, nowMs), [nextAt, nextAt]) };
 }
 

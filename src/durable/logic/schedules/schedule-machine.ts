@@ -160,10 +160,7 @@ function createScheduleMachine(): AnyStateMachine {
         const template = [due!, definition].find(({ machine }) => gateOf(self).hasMachine(machine));
         if (template === undefined) return enqueue.raise({ type: 'missing' });
         const run = { machine: template.machine, id: runIdOf(self.id, due!.at), at: due!.at };
-        startActor(self, run.machine, {
-          id: run.id,
-          input: new PackedInput(template.input, template.isInputUnchecked),
-        });
+        startActor(self, run.machine, { id: run.id, input: new PackedInput(template.input) });
         enqueue.assign({ due: undefined, skipped: undefined, lastRun: run, openRuns: [run] });
         enqueue.raise({ type: 'started' });
       }),

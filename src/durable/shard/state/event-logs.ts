@@ -62,7 +62,7 @@ export function emittedMaxOf(journal: JournalView, { emitted }: Opening['setting
 /** Returns the writes with which a starting shard stores its `emitted` option, and completes a restore. */
 export function openEventLogs(journal: JournalView, { settings, timeMs }: Opening): JournalWrite[] {
   const writes = emittedMaxWrites(journal, settings);
-  // The backup cannot tell which offsets were assigned after it, even by an earlier restore of it. Only the time bounds them.
+  // The backup has no record of later offsets, including those from an earlier restore of it. Only the time bounds them.
   if (readRestoreFloor(journal) === 0)
     writes.push(put([TABLES.restoreFloor], Math.floor(timeMs() * OFFSETS_PER_MS) + 1));
   return writes;

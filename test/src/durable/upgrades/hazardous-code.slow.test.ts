@@ -68,7 +68,9 @@ describe('code that ends its thread while actors are adapted to it', () => {
   it('reindexes the other actors if the attributes function ends the thread for one', async () => {
     await using system = await open('exiting attributes');
     const filter = { machine: 'counter', attributes: { count: 2 } } as never;
-    expect((await system.count(filter, PATIENT)).total).to.equal(IDS.length - 1);
+    expect((await rejectionOf(system.count(filter, PATIENT))).message).to.include("such as 'odd'");
     expect([threadEnds, (await system.count({ status: 'error' })).total]).to.deep.equal([1, 0]);
+    await system.get('counter', 'odd').delete(PATIENT);
+    expect((await system.count(filter, PATIENT)).total).to.equal(IDS.length - 1);
   });
 });
