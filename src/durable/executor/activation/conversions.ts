@@ -148,7 +148,6 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
         id,
         data:
           command.input instanceof PackedInput ? command.input.bytes : data.pack(to, command.input, INPUT),
-        ...(command.input instanceof PackedInput && command.input.isUnchecked && { isUnchecked: true }),
         owner: command.isCall && ownerOf(watcher),
         ...(command.isCall && { caller: keyOf(watcher) }),
       };

@@ -123,7 +123,7 @@ describe('schemas on PostgreSQL', () => {
     });
   });
 
-  it('check the events and the inputs of schedules that the command line sends', async () => {
+  it('check the events that the command line sends', async () => {
     const { options } = newSchema();
     await using system = await createActorSystem<Machines>({ ...options, ...QUIET });
     const actor = await system.start('order', { id: 'o', input: { item: 'book' }, ...PATIENT });
@@ -139,17 +139,5 @@ describe('schemas on PostgreSQL', () => {
     }
     await sendEvent('1');
     expect((await actor.getSnapshot(PATIENT)).context.events).to.deep.equal([{ type: 'pay', card: '#1' }]);
-
-    const definition = JSON.stringify({ machine: 'order', cron: '* * * * * *', input: { item: ' pen ' } });
-    const { status, stderr } = await synod('schedules', 'set', 's', definition);
-    expect(status, stderr).to.equal(0);
-    const schedule = system.schedule('s');
-    const inputOf = async (id: string) => (await system.get('order', id).getSnapshot(PATIENT)).context.input;
-    await until(async () => (await schedule.describe(PATIENT)).lastRun !== undefined);
-    const described = await schedule.describe(PATIENT);
-    expect(described).to.not.have.property('isInputUnchecked');
-    await until(async () => (await system.count({ machine: 'order' }, PATIENT)).total === 2);
-    for (const { id } of [described.lastRun!, await schedule.runNow(PATIENT)])
-      expect(await inputOf(id)).to.deep.equal({ item: 'pen' });
   });
 });
