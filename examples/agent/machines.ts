@@ -9,8 +9,6 @@ import { scriptedModel } from './stand-in.ts';
 export { answer, queues } from './answer.ts';
 export { conversation } from './conversation.ts';
 
-export const strictDeploys = true;
-
 type Config = { baseURL: string | undefined; apiKey: string; model: string };
 
 /** A stream cannot pass between threads, so the model's client is created here. The shop belongs to the application. */

@@ -31,6 +31,3 @@ const migrateOrder: Migrate = (snapshot, version) => {
 };
 
 export const migrations = { order: migrateOrder };
-
-/** A deploy that would repeat or bypass a step of `delivery` strands the affected orders instead. */
-export const strictDeploys = true;

@@ -6,9 +6,6 @@ import { type Shop, shop } from './shop.ts';
 
 export const DAY_MS = 24 * 60 * 60 * 1000;
 
-// A deploy that would repeat or bypass a step stops the affected orders instead.
-export const strictDeploys = true;
-
 export const fulfil = fromSteps(
   async ({ input, services, step, sleep }: Steps<{ item: string; card: string }, never, Shop>) => {
     // A step that a crash interrupts runs again, with the same key.

@@ -16,13 +16,13 @@ let refunds: string[];
 function options(model: Model = scriptedModel(null)) {
   refunds = [];
   const shop = createShop((order) => refunds.push(order));
-  const { answer, conversation, queues, attributes, strictDeploys } = machines;
+  const { answer, conversation, queues, attributes } = machines;
   const provide: typeof machines.provide = (_, { services }) => ({
     answer: { services: { model, shop: services.shop } },
   });
   const config = { baseURL: undefined, apiKey: '', model: '' };
   return {
-    machines: { answer, conversation, queues, attributes, strictDeploys, provide },
+    machines: { answer, conversation, queues, attributes, provide },
     config,
     services: { shop },
     strictData: true,

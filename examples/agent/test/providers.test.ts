@@ -45,7 +45,6 @@ async function converse(responses: Response[], shop: object = {}, create?: typeo
       queues,
       answer,
       conversation,
-      strictDeploys: true,
       provide: () => ({ answer: { services: { model, shop } } }),
     },
     strictData: true,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTestSystem, type TestSystem, testCrashes, testRaces } from 'synod/testing';
-import { delivery, migrations, order, queues, shipment, stock, strictDeploys } from '../machines.ts';
+import { delivery, migrations, order, queues, shipment, stock } from '../machines.ts';
 import { paymentActors } from '../payments.ts';
 import { FakePayments } from './fake-payments.ts';
 import * as version1 from './version-1.ts';
@@ -9,7 +9,7 @@ import * as version1 from './version-1.ts';
 const MINUTE_MS = 60 * 1000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
-const machines = { order, delivery, shipment, stock, queues, migrations, strictDeploys };
+const machines = { order, delivery, shipment, stock, queues, migrations };
 type System = TestSystem<typeof machines>;
 
 let payments: FakePayments;

@@ -4,7 +4,6 @@ import {
   callback,
   checkOption,
   checkOptions,
-  flag,
   having,
   optionsOf,
   type Rule,
@@ -19,7 +18,7 @@ import { CODECS_RULE, type Codecs } from '../data/codec/data-codec.ts';
 import type { AttributesOf, AttributeValues } from '../executor/module/attributes.ts';
 import { packConfig } from '../executor/module/config.ts';
 import { DeclaredQueues, type Queues } from '../executor/module/declared-queues.ts';
-import type { Migrate, UserCode } from '../executor/module/machines-module.ts';
+import { type Migrate, STRICT_DEPLOYS_RULE, type UserCode } from '../executor/module/machines-module.ts';
 import { SCHEMAS_RULE, type SchemasOf, schemasOf } from '../executor/module/schemas.ts';
 import type { AnyProvide, ProvideOne } from '../logic/provide.ts';
 import { QUEUE_LIMITS } from '../logic/retry/limits.ts';
@@ -52,8 +51,8 @@ export interface FromMachineOptions<
   readonly name?: string;
   /** Converts snapshots that were saved by other versions of the machine. */
   readonly migrate?: Migrate;
-  /** Strands a durable function that starts a new step or ends before it has reached all its stored steps. */
-  readonly strictDeploys?: boolean;
+  /** @deprecated Has no effect, because Synod checks every deploy. */
+  readonly strictDeploys?: true;
   /** Computes the attributes by which `list` and `count` find an actor. */
   readonly attributes?: AttributesOf<Machine, Values>;
   /** Validates the input and the events that `openActors` sends. */
@@ -97,7 +96,7 @@ const OPTIONS = required(
     module: required(text),
     name: NAME,
     migrate: callback,
-    strictDeploys: flag,
+    strictDeploys: STRICT_DEPLOYS_RULE,
     attributes: callback,
     schemas: SCHEMAS_RULE,
     codecs: CODECS_RULE,
@@ -149,7 +148,6 @@ export function fromMachine<
     machines,
     migrations: new Map(migrate && [[name, migrate]]),
     codecs,
-    strictDeploys: options.strictDeploys,
     attributes: attributes && { [name]: attributes },
     schemas: schemasOf(options.schemas ? { [name]: options.schemas } : {}, [name]),
     queues,

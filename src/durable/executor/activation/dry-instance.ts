@@ -45,7 +45,6 @@ export function dryInstance({ saved, ...start }: DryStart, services: SnapshotSer
       machine: machineIn(code, machineOf(start.key))!,
       queues: code.queues,
       services: code.services,
-      strictDeploys: code.strictDeploys === true,
       exportNameOf: (child) => versions.nameOf(child),
     },
     { saved },

@@ -92,5 +92,5 @@ export class DryRun {
 }
 
 function isUndecided(kind: Change['kind']): boolean {
-  return kind !== 'added' && kind !== 'removed';
+  return kind !== 'added';
 }

@@ -7,7 +7,7 @@ import type { UserData } from '../../data/user-data.ts';
 import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../logic/errors.ts';
 import { REPLY_TO } from '../../logic/responses.ts';
 import type { FailedAttempt, LimitedAttempt } from '../../logic/retry/attempt-host.ts';
-import { UncheckedDeployError } from '../../logic/steps/errors.ts';
+import { DeferredStepError } from '../../logic/steps/errors.ts';
 import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
@@ -180,10 +180,6 @@ export class InstanceServices {
     return this.deployed.code.services;
   }
 
-  get strictDeploys(): boolean {
-    return this.deployed.code.strictDeploys === true;
-  }
-
   beginAdapting(): Error | undefined {
     if (this.#refusal !== undefined) return new RefusedLoadError(this.#refusal);
     if (!this.isAdapting) this.outbox.report({ kind: 'adapting', activation: this.number });
@@ -203,9 +199,7 @@ export class InstanceServices {
 
   protected warnOfChanges({ changes }: InstanceFunctions): void {
     for (const { kind, name, text } of changes.splice(0)) {
-      if (kind === 'added' || kind === 'undecided') continue;
-      const topic = `${kind === 'deferred' ? kind : 'unchecked'} ${name}`;
-      this.warnOnce(topic, () => new UncheckedDeployError(name, kind, text));
+      if (kind === 'deferred') this.warnOnce(`deferred ${name}`, () => new DeferredStepError(name, text));
     }
   }
 

@@ -35,7 +35,6 @@ export interface InstanceFunctionsOptions
   /** Absent where no value is stored. */
   readonly data?: UserData;
   readonly space?: Space;
-  readonly strictDeploys?: boolean;
   exportNameOf?(machine: AnyStateMachine): string | undefined;
   deadLetter?(path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
   /** See {@link StepsHost.beginAdapting}. Returns the reason if the code must not run. */
@@ -80,10 +79,6 @@ export class InstanceFunctions implements StepsHost {
 
   get retry(): StepsHost['retry'] {
     return this.#options.retry;
-  }
-
-  get strictDeploys(): boolean {
-    return this.#options.strictDeploys === true;
   }
 
   get eventsMax(): number {

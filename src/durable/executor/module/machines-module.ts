@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
-import { checkOption, flag } from '../../../../actors/support/options.ts';
+import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { checkXStateOf } from '../../../../actors/xstate/library.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
@@ -34,14 +34,18 @@ export type Migrate = (snapshot: unknown, version: string | undefined) => unknow
 
 type ModuleExports = Readonly<Record<string, unknown>>;
 
+export const STRICT_DEPLOYS_RULE: Rule = {
+  expected:
+    'true or nothing, because Synod checks every deploy. Remove it, and declare edits with `patched`, `added` or `previous`',
+  accepts: (value) => value === true,
+};
+
 /** The contents of a machines module. */
 export interface UserCode {
   readonly machines: ReadonlyMap<string, AnyStateMachine>;
   /** Migrations, keyed by machine name. */
   readonly migrations: ReadonlyMap<string, Migrate>;
   readonly codecs: Codecs | undefined;
-  /** Whether a durable function must reach all its stored steps before it starts a new one or ends. */
-  readonly strictDeploys?: boolean | undefined;
   /** The export of this name, which may be unrelated. See `AttributeFunctions`. */
   readonly attributes?: unknown;
   readonly schemas: SchemaTable;
@@ -69,7 +73,7 @@ export function userCodeOf(exported: ModuleExports): UserCode {
     'provide',
     'strictDeploys',
   ].map((name) => (isMachine(exported[name]) ? undefined : exported[name]));
-  checkOption(flag, strictDeploys, 'strictDeploys');
+  checkOption(STRICT_DEPLOYS_RULE, strictDeploys, 'strictDeploys');
   checkOption(CODECS_RULE, codecs, 'codecs');
   if (provide !== undefined && typeof provide !== 'function') {
     const message = `provide: expected a function that returns implementations by machine name; received ${describeType(provide)}`;
@@ -82,7 +86,6 @@ export function userCodeOf(exported: ModuleExports): UserCode {
     machines: new Map(Object.entries(machines)),
     migrations: new Map(Object.entries(migrations ?? {})),
     codecs: codecs as Codecs | undefined,
-    strictDeploys: strictDeploys === true,
     attributes: exported.attributes,
     schemas: schemasOf(schemas ?? {}, names),
     queues: new DeclaredQueues(exported.queues),

@@ -2,7 +2,6 @@ import { type Call, isProtected } from './call.ts';
 import { describeCall } from './definition.ts';
 import { type Deviation, JobChangedError, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
-import { guessAtDeploy } from './guessing/guessed-deploys.ts';
 import type { Change } from './host.ts';
 import { isInserted, isOpenInsertion } from './insertions.ts';
 import { type Entry, keyOf, type Result, type StepLog } from './step-log.ts';
@@ -14,15 +13,15 @@ import type { LoggedStep } from './step-states.ts';
  *
  * @throws StepsChangedError if the function breaks the rule.
  */
-export function* checkPath(standstill: Standstill): Generator<void, readonly Call[]> {
+export function checkPath(standstill: Standstill): readonly Call[] {
   const { execution, log } = standstill;
   if (log.hasCancelled) checkCleanupComesLast(standstill);
   const undeclared = undeclaredCalls(standstill);
   if (undeclared.length === 0 && isRollback(standstill)) detachAnswers(execution, log);
   // The results that the function has yet to receive may abort these calls again.
   const aborted = pendingCalls(standstill, ({ status }) => status === 'aborted');
-  if (execution.ahead.size > 0) return yield* checkIncompletePath(standstill, undeclared, aborted);
-  if (standstill.environment.isStrict && execution.end === undefined) {
+  if (execution.ahead.size > 0) return checkIncompletePath(standstill, undeclared, aborted);
+  if (execution.end === undefined) {
     checkNoRestart(standstill, aborted);
     checkNoOvertaking(standstill, undeclared);
   }
@@ -61,13 +60,13 @@ function noteNewCalls({ execution, log, isLoading, noteChange }: Standstill): vo
     noteChange({ kind: 'added', text: `runs the new ${describeCall(step)}` });
 }
 
-/** Decides about a function that has not reached all its stored steps. Only an inserted step or a guess can excuse that. */
-function* checkIncompletePath(
+/** Decides about a function that has not reached all its stored steps. Only an inserted step can excuse that. */
+function checkIncompletePath(
   standstill: Standstill,
   undeclared: readonly Call[],
   aborted: readonly Call[],
-): Generator<void, readonly Call[]> {
-  const { execution, environment, log, noteChange } = standstill;
+): readonly Call[] {
+  const { execution, log, noteChange } = standstill;
   const { ahead, end } = execution;
   if (end === undefined) {
     const awaited = awaitedInsertion(standstill, undeclared);
@@ -80,10 +79,7 @@ function* checkIncompletePath(
     // Another branch has failed meanwhile, and a retry continues both.
     if (execution.hasRethrown && waitsForAdded(execution)) return [...execution.newCalls, ...aborted];
   }
-  const deviation = deviationOf(end, undeclared[0]);
-  const missed = environment.isStrict ? [...ahead] : yield* guessAtDeploy(standstill, deviation);
-  if (missed.length > 0) throw errorFor(standstill, missed, deviation);
-  return execution.isBehind ? aborted : [];
+  throw errorFor(standstill, [...ahead], deviationOf(end, undeclared[0]));
 }
 
 /** A step that a deploy inserts before a stored cancellation would take effect after the cleanup, even with `added`. */
@@ -122,15 +118,13 @@ function pendingCalls({ execution, log }: Standstill, isWanted: (step: LoggedSte
 
 /** Returns an inserted step whose result may still lead to the stored steps, and for which the undeclared ones can wait. */
 function awaitedInsertion(standstill: Standstill, undeclared: readonly Call[]): Call | undefined {
-  const { execution, environment, isLoading } = standstill;
+  const { execution, isLoading } = standstill;
   const running = runningInsertions(standstill);
   const added = execution.newCalls.filter(isAdded);
   if (undeclared.length === 0) return running[0] ?? added[0];
-  // A guess about one undeclared step says nothing about the next.
-  const declared = running.find((call) => environment.isStrict || isAdded(call));
   // A deploy that has an undeclared step is refused before its declared ones run. After an error, that step may only
   // follow a result that the function had not received.
-  return declared ?? (isLoading && standstill.log.thrownOrder === undefined ? undefined : added[0]);
+  return running[0] ?? (isLoading && standstill.log.thrownOrder === undefined ? undefined : added[0]);
 }
 
 function waitingFor({ step }: Call, deferred: Call | undefined, next: Entry): Change {

@@ -107,7 +107,6 @@ export class Driver implements HostedDriver {
     const reference = gate?.addressOf(self) ?? (parentOf(self) ? self : referenceOf(self));
     const environment: Environment = {
       definition,
-      isStrict: host.strictDeploys || definition.job !== undefined,
       isRetried: host.retry !== undefined,
       key: host.key,
       input: context.input,

@@ -2,7 +2,6 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { describeFailure, describeThrown } from '../thrown.ts';
 import { describeCall, labelOf } from './definition.ts';
-import type { Change } from './host.ts';
 import type { Entry } from './step-log.ts';
 import type { StepName } from './types.ts';
 
@@ -129,20 +128,14 @@ function migrationsFor(
 }
 
 /**
- * Warns that a function continues after a deploy that `strictDeploys` would refuse, or that it has to wait.
- *
- * After a deploy, a new step without `added` has to wait while an `added` step is running. The new step starts
- * only after the `added` step has finished and the function has reached its stored steps.
+ * Warns that a new step without `added` has to wait while an `added` step is running. The new step starts only after
+ * the `added` step has finished and the function has reached its stored steps.
  */
-export class UncheckedDeployError extends SynodError {
-  constructor(name: string, kind: Change['kind'], change: string) {
-    const advice =
-      kind === 'deferred'
-        ? 'If it never gets there, it waits for as long as the added step does'
-        : `${kind === 'guessed' ? 'Synod has guessed that the new step was inserted, and not renamed' : 'If that step was renamed, its effect will be repeated'}. Export \`strictDeploys = true\` from the machines module, and declare such changes`;
+export class DeferredStepError extends SynodError {
+  constructor(name: string, change: string) {
     super(
       'SYNOD_STEPS_CHANGED',
-      `after a deploy, the function '${name}' ${change}. ${advice} (docs/actors/functions.md#deploys)`,
+      `after a deploy, the function '${name}' ${change}. If it never gets there, it waits for as long as the added step does (docs/actors/functions.md#deploys)`,
     );
   }
 }
@@ -180,16 +173,6 @@ export class CaughtCancellationError extends SynodError {
     super(
       'SYNOD_CANCELLATION_CAUGHT',
       `the function '${name}' has caught its cancellation and starts the ${step.kind} '${step.name}' again, which no further cancellation can stop. Begin the catch block with: signal.throwIfAborted();`,
-    );
-  }
-}
-
-export class MixedPatchError extends SynodError {
-  constructor(name: string, patch: string) {
-    const text = JSON.stringify(patch);
-    super(
-      'SYNOD_PATCH_MIXED',
-      `patched(${text}) has returned both false and true in one run of the function '${name}'. For one answer, call it once: const isPatched = patched(${text}); For one in each round of a loop: patched(${text}, { id })`,
     );
   }
 }

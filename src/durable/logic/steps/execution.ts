@@ -20,7 +20,6 @@ export interface Environment
     Pick<StepsHost, 'key' | 'copy'> {
   readonly definition: StepsDefinition;
   readonly services: ServiceUse;
-  readonly isStrict: boolean;
   /** Whether an operator's retry has loaded the actor. */
   readonly isRetried: boolean;
 }
@@ -35,8 +34,6 @@ export interface Standstill {
   /** Whether the function has just run from its start. */
   readonly isLoading: boolean;
   noteChange(change: Change): void;
-  /** Must be run before code that only a deploy can make hang. */
-  adapt(): Generator<void, void>;
 }
 
 function ignore(): void {}
@@ -87,6 +84,8 @@ export class Execution {
   readonly #log: StepLog;
   readonly #onStray: () => void;
   readonly #counts = new Map<string, number>();
+  /** The latest answer of `patched` for each name and id, by the key of the first such call. */
+  #latestAnswers: Map<string, boolean> | undefined;
   /** The keys of the waiting calls that have a result, with the earliest result last. */
   readonly #ready: string[] = [];
   /** False while the function can only be waiting for its steps. */
@@ -109,7 +108,7 @@ export class Execution {
     this.isReplaying = log.size > 0;
     this.#hasNewPath = environment.isRetried && !wasCutShort(log);
     this.ahead = log.requiredKeys();
-    this.insertions = new Insertions(log, this.ahead, environment.isStrict);
+    this.insertions = new Insertions(log, this.ahead);
   }
 
   /**
@@ -300,12 +299,18 @@ export class Execution {
     return number === 1 ? first : { ...first, number };
   }
 
+  /** A repeated call gets the same answer and stores none. Only older data has further answers, which may differ. */
   #answer(name: string, options: NameOptions | undefined): boolean {
     const call = this.#nameOf('patched', name, options);
+    const firstKey = keyOf({ ...call, number: 1 });
     const stored = this.#log.answers.get(keyOf(call));
+    const earlier = this.#latestAnswers?.get(firstKey);
+    if (stored === undefined && earlier !== undefined) return earlier;
     this.ahead.delete(keyOf(call));
     const isPatched = stored?.isPatched ?? (this.ahead.size === 0 && this.unreceivedKey === undefined);
     if (stored === undefined || stored.isDetached) this.answers.push({ ...call, isPatched });
+    this.#latestAnswers ??= new Map();
+    this.#latestAnswers.set(firstKey, isPatched);
     return isPatched;
   }
 

@@ -30,7 +30,7 @@ export interface Job<Input = unknown, Services = unknown> extends StepContext<In
 export interface FromJobOptions<Input = unknown>
   extends Omit<StepOptions<Input>, 'added' | 'signal'>,
     FromStepsOptions {
-  /** The name of the job's step, which is part of its idempotency key. Defaults to `run`. */
+  /** The name of the job's step. Defaults to `run`. */
   readonly step?: string | undefined;
 }
 
@@ -44,9 +44,8 @@ const OPTIONS = optionsOf<FromJobOptions>({
  * Creates a durable function whose only step runs a handler. Like any step, it makes up to 5 attempts by default, and an attempt that
  * a crash interrupts runs again with the same `idempotencyKey`. The handler's result is the actor's output.
  *
- * With a `queue`, the job waits without being loaded, and on PostgreSQL, any worker that has room can run it. A job
- * always follows the rules of `strictDeploys`. To detect changed code, Synod compares the source text of the handler
- * and of the options, as it does for a function.
+ * With a `queue`, the job waits without being loaded, and on PostgreSQL, any worker that has room can run it. To detect
+ * changed code, Synod compares the source text of the handler and of the options, as it does for a function.
  *
  * @throws BadOptionError if an argument is invalid.
  *

@@ -14,11 +14,9 @@ export interface Change {
   /**
    * - `added`: a new step runs.
    * - `undecided`: it runs before stored steps, and only its result shows whether the function reaches them.
-   * - `guessed`: the same, for a step that was not declared as added.
-   * - `removed`: the function no longer reaches a completed step.
    * - `deferred`: a new step has to wait until the function has reached its stored steps.
    */
-  readonly kind: 'added' | 'undecided' | 'guessed' | 'removed' | 'deferred';
+  readonly kind: 'added' | 'undecided' | 'deferred';
   readonly text: string;
 }
 
@@ -36,7 +34,6 @@ export interface StepsHost {
   readonly services: unknown;
   /** Set if an operator's retry has loaded the actor. */
   readonly retry: Omit<Retry, 'input'> | undefined;
-  readonly strictDeploys: boolean;
   readonly space: Space;
   /** How many unreceived events a function keeps. */
   readonly eventsMax: number;

@@ -30,15 +30,13 @@ export class Insertions {
   readonly orderAtStart: number;
   readonly #log: StepLog;
   readonly #ahead: ReadonlySet<string>;
-  readonly #isStrict: boolean;
   /** The pending calls that are inserted, each with the order that its result must exceed. */
   readonly #pending = new Map<Call, number>();
   /** The keys of the results that lay ahead when this was first needed, latest first. */
   #byOrder: string[] | undefined;
 
   /** @param ahead The stored entries that the function has yet to ask for. */
-  constructor(log: StepLog, ahead: ReadonlySet<string>, isStrict: boolean) {
-    this.#isStrict = isStrict;
+  constructor(log: StepLog, ahead: ReadonlySet<string>) {
     this.#log = log;
     this.#ahead = ahead;
     this.orderAtStart = log.thrownOrder ?? log.lastOrder;
@@ -73,7 +71,7 @@ export class Insertions {
   }
 
   #mustPrecede(inserted: Call, ready: Call): boolean {
-    const strandsActor = this.#isStrict && this.#isUndeclared(inserted);
+    const strandsActor = this.#isUndeclared(inserted);
     // A wait could hold the others back forever.
     if (isWait(inserted.step.kind) && !strandsActor) return false;
     const result = this.#log.stepOf(ready.key);

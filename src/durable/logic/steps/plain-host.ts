@@ -9,7 +9,6 @@ export const PLAIN_HOST: StepsHost = {
   key: undefined,
   services: undefined,
   retry: undefined,
-  strictDeploys: false,
   space: { spareBytes: Number.POSITIVE_INFINITY },
   // The default of `mailboxMax`.
   eventsMax: 10_000,

@@ -84,7 +84,7 @@ export class Progress {
     const isNewCode = this.#earlierCode !== this.#environment.definition.signature;
     if (isLoading && isNewCode && !this.execution.hasStarted) yield* this.#adapt();
     const execution = yield* this.#catchUp(isLoading);
-    const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
+    const held = this.#needsCheck ? new Set(this.#check(isLoading)) : undefined;
     const { calls } = execution;
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
     for (const call of calls) if (!held?.has(call)) this.#registrar.register(call, execution);
@@ -170,9 +170,9 @@ export class Progress {
     yield;
   }
 
-  *#check(isLoading: boolean): Generator<void, readonly Call[]> {
+  #check(isLoading: boolean): readonly Call[] {
     const registrar = this.#registrar;
-    return yield* checkPath({
+    return checkPath({
       execution: this.execution,
       environment: this.#environment,
       log: this.#log,
@@ -181,7 +181,6 @@ export class Progress {
       },
       isLoading,
       noteChange: (change) => this.#host.noteChange(this.#self, change),
-      adapt: () => this.#adapt(),
     });
   }
 

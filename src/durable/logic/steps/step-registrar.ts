@@ -4,7 +4,7 @@ import { scheduleOf } from '../schedule.ts';
 import { CronChangedError } from '../schedules/errors.ts';
 import type { Call } from './call.ts';
 import { isProtected } from './call.ts';
-import { CaughtCancellationError, MixedPatchError, TooManyStepsError } from './errors.ts';
+import { CaughtCancellationError, TooManyStepsError } from './errors.ts';
 import type { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
@@ -70,12 +70,6 @@ export class StepRegistrar {
   registerAnswer(answer: StoredAnswer, signature: string | undefined): void {
     const earlierCode = answer.isPatched ? undefined : signature;
     this.#log.answers.set(keyOf(answer), { ...answer, ...(earlierCode && { earlierCode }) });
-    const first = this.#log.answers.get(keyOf({ ...answer, number: 1 }));
-    if (answer.id === undefined && first?.isPatched === !answer.isPatched)
-      this.#host.warnOnce(
-        `patched ${answer.name}`,
-        () => new MixedPatchError(this.functionName, answer.name),
-      );
   }
 
   /** The name of the function in messages. */

@@ -125,8 +125,8 @@ export interface Steps<
   readonly actorOf: <Target = unknown>(machine: string, id: string) => RemoteActor<Target>;
   /**
    * Returns `false` while stored steps lie ahead, which means that the run has passed this point under older code, and
-   * otherwise `true`. Each call gets its own answer, so in a loop the past rounds get `false`. Answers are stored, and
-   * are not steps. Deleting the call strands the runs that have received `false`.
+   * otherwise `true`. A run keeps its first answer for each `name` and `id`, so a loop that should switch to new code
+   * needs an `id` for each round. Answers are stored, and are not steps. Deleting the call strands the runs that have received `false`.
    *
    * @example
    * export const fulfil = fromSteps(async ({ step, patched }: Steps) => {
@@ -362,11 +362,11 @@ export interface StoredStep extends StepName {
   /** Describes the error of the last attempt that failed, if the step had several attempts. */
   readonly lastError?: AttemptError;
   /**
-   * Set if a deploy without `strictDeploys` has removed the step, until the function asks for it again. It is also set
-   * whenever `isAhead` is.
+   * Set if the function does not have to reach the step, until it asks for the step again. Only older data has it, for
+   * a step that a deploy has removed, and whenever `isAhead` is set.
    */
   readonly isDetached?: true;
-  /** Set if such a deploy was accepted on the guess that the function will reach the step, until it has. */
+  /** Set in older data if a step was inserted before this one without a declaration, until the function has reached it. */
   readonly isAhead?: true;
 }
 

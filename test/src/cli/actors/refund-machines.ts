@@ -1,7 +1,5 @@
 import { fromSteps, type Steps } from 'synod/actor';
 
-export const strictDeploys = true;
-
 export const shipment = fromSteps(
   ({ self, step, services }: Steps<void, never, { ship(id: string): void }>) =>
     step('ship', () => services.ship(self.id), { attemptsMax: 1 }),

@@ -23,7 +23,6 @@ async function open(machine: string, options: RetryOptions, outcome: () => unkno
   const code = (context: Any) => work(context.idempotencyKey);
   const machines = {
     queues: { work: { concurrencyMax: 2 } },
-    strictDeploys: true,
     step: fromSteps(({ step }: Steps) =>
       step('work', code, options).catch((error) => step('undo', () => world.handled.push(error.outcome))),
     ),

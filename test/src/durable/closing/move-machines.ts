@@ -6,8 +6,6 @@ import { Fleet, type Work } from './fleet.ts';
 const query = new URL(import.meta.url).searchParams;
 const [RELEASE, NODE] = [Number(query.get('release') ?? 1), query.get('node')!];
 
-export const strictDeploys = true;
-
 /** Each of the three shards coordinates one of them. */
 export const queues = Object.fromEntries(
   [...'abcd'].map((name) => [name, { perProcess: { concurrencyMax: RELEASE === 4 ? 2 : 1 } }]),

@@ -255,8 +255,6 @@ export function provide() {
   return { job: { services: connectServices(host, { codecs: undefined }, settings).caller!.services } };
 }
 
-export const strictDeploys = true;
-
 const QUEUES = {
   work: queueOf(query.get('isTotalLower') === 'true'),
   twins: {},

@@ -24,7 +24,7 @@ async function afterOutage(body: Body, options: Any = {}) {
   const run = await started(body, {
     threads: 2,
     ...options,
-    machines: { ship, chart, strictDeploys: true, ...options.machines },
+    machines: { ship, chart, ...options.machines },
     services: { work },
   });
   const { system } = run;

@@ -137,58 +137,55 @@ describe('a cancelled function', () => {
     expect([ran, await value()]).to.deep.equal([['1', '2', '3'], 'cancelled']);
   });
 
-  for (const strictDeploys of [true, false])
-    it(`runs no step that a deploy inserts before its cancellation, with strictDeploys: ${strictDeploys}`, async () => {
-      const { ran, does } = recorder();
-      const around =
-        (work: Body): Body =>
-        async (steps) => {
-          try {
-            await work(steps);
-          } finally {
-            await steps.step('undo', does('undo'));
-            await steps.sleep('grace', DAY_MS);
-          }
-        };
-      const wait: Body = ({ receive }) => receive('go', { type: 'go' });
-      const index = ({ step }: Steps, options: object) => step('index', does('index'), options);
-      const { actor, system, deploy, value, whyStranded } = await started(around(wait), {
-        machines: { strictDeploys },
-      });
-      await actor.cancel();
-      await system.advance(0);
-      for (const work of [
-        (steps) => index(steps, {}).then(() => wait(steps)),
-        (steps) => index(steps, { added: true }).then(() => wait(steps)),
-        (steps) => Promise.all([index(steps, { added: true }), wait(steps)]),
-      ] satisfies Body[]) {
-        await deploy(around(work));
-        expect(await whyStranded()).to.contain('This run was cancelled');
-      }
-      expect(ran).to.deep.equal(['undo']);
-      await deploy(
-        around((steps) => index(steps, { added: true, cancellable: false }).then(() => wait(steps))),
-      );
-      expect([ran, await value()]).to.deep.equal([['undo', 'index'], 'grace']);
-
-      await deploy(
-        around((steps) => index(steps, { added: true }).then(() => steps.step('next', does('next')))),
-      );
-      const migrate = new Function('steps', `return ${/steps\.map.*? : s\)/.exec(await whyStranded())![0]}`);
-      const migrations = {
-        run: (snapshot: Any) => ({
-          ...snapshot,
-          context: { ...snapshot.context, steps: migrate(snapshot.context.steps) },
-        }),
+  it('runs no step that a deploy inserts before its cancellation', async () => {
+    const { ran, does } = recorder();
+    const around =
+      (work: Body): Body =>
+      async (steps) => {
+        try {
+          await work(steps);
+        } finally {
+          await steps.step('undo', does('undo'));
+          await steps.sleep('grace', DAY_MS);
+        }
       };
-      await deploy(
-        around((steps) => index(steps, {}).then(() => steps.step('next', does('next')))),
-        '2',
-        { migrations },
-      );
-      await system.advance(DAY_MS);
-      expect([ran, await value()]).to.deep.equal([['undo', 'index'], 'cancelled']);
-    });
+    const wait: Body = ({ receive }) => receive('go', { type: 'go' });
+    const index = ({ step }: Steps, options: object) => step('index', does('index'), options);
+    const { actor, system, deploy, value, whyStranded } = await started(around(wait));
+    await actor.cancel();
+    await system.advance(0);
+    for (const work of [
+      (steps) => index(steps, {}).then(() => wait(steps)),
+      (steps) => index(steps, { added: true }).then(() => wait(steps)),
+      (steps) => Promise.all([index(steps, { added: true }), wait(steps)]),
+    ] satisfies Body[]) {
+      await deploy(around(work));
+      expect(await whyStranded()).to.contain('This run was cancelled');
+    }
+    expect(ran).to.deep.equal(['undo']);
+    await deploy(
+      around((steps) => index(steps, { added: true, cancellable: false }).then(() => wait(steps))),
+    );
+    expect([ran, await value()]).to.deep.equal([['undo', 'index'], 'grace']);
+
+    await deploy(
+      around((steps) => index(steps, { added: true }).then(() => steps.step('next', does('next')))),
+    );
+    const migrate = new Function('steps', `return ${/steps\.map.*? : s\)/.exec(await whyStranded())![0]}`);
+    const migrations = {
+      run: (snapshot: Any) => ({
+        ...snapshot,
+        context: { ...snapshot.context, steps: migrate(snapshot.context.steps) },
+      }),
+    };
+    await deploy(
+      around((steps) => index(steps, {}).then(() => steps.step('next', does('next')))),
+      '2',
+      { migrations },
+    );
+    await system.advance(DAY_MS);
+    expect([ran, await value()]).to.deep.equal([['undo', 'index'], 'cancelled']);
+  });
 
   it('fails if its cleanup fails, and a retry repeats only the cleanup', async () => {
     let isBroken = true;

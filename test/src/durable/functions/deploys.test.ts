@@ -7,14 +7,17 @@ import { type Body, fails, recorder, started } from './harness.ts';
 /** Starts a function that runs `reserve` and `charge`, and then waits for an event. */
 async function waiting() {
   const { ran, does } = recorder();
-  /** Returns a function with these steps in sequence. `wait` stands for the `receive`. */
+  /** Returns a function with these steps in sequence. `wait` stands for the `receive`, and `+` marks an added step. */
   const sequence =
     (...names: string[]): Body =>
     async ({ step, receive }) => {
       const results: unknown[] = [];
       for (const name of names)
         if (name === 'wait') await receive(name, { type: 'go' });
-        else results.push(await step(name, does(name, `${name} ${names.length}`)));
+        else {
+          const own = name.replace('+', '');
+          results.push(await step(own, does(own, `${own} ${names.length}`), { added: own !== name }));
+        }
       return results;
     };
   const run = await started(sequence('reserve', 'charge', 'wait', 'ship'));
@@ -45,20 +48,36 @@ describe('a deploy that changes a durable function', () => {
 
   it('runs a step that it has added before completed ones, and repeats none of them', async () => {
     const { system, deploy, sequence, finish, ran, value } = await waiting();
-    await deploy(sequence('reserve', 'screen', 'charge', 'wait', 'ship'));
+    await deploy(sequence('reserve', '+screen', 'charge', 'wait', 'ship'));
     expect([ran, await value()]).to.deep.equal([['screen'], 'wait']);
     await system.crash();
     expect(await finish()).to.deep.equal(['reserve 4', 'screen 5', 'charge 4', 'ship 5']);
   });
 
-  it('ignores the result of a removed step, also after later steps and a crash', async () => {
+  it('ignores a step that an earlier release has marked as removed, also after later steps and a crash', async () => {
     const { system, actor, deploy, sequence, finish, ran } = await waiting();
-    await deploy(sequence('charge', 'wait', 'ship', 'wait'));
+    const detach = editing((steps) =>
+      steps.map((step) => (step.name === 'reserve' ? { ...step, isDetached: true } : step)),
+    );
+    await deploy(sequence('charge', 'wait', 'ship', 'wait'), '2', detach);
     await actor.send({ type: 'go' });
     await system.advance(0);
     await system.crash();
     expect([await finish(), ran]).to.deep.equal([['charge 4', 'ship 4'], ['ship']]);
   });
+
+  for (const [title, names] of Object.entries({
+    inserted: ['reserve', 'screen', 'charge', 'wait'],
+    removed: ['charge', 'wait'],
+    'renamed and moved behind the wait': ['reserve', 'wait', 'capture'],
+    'renamed, and another takes its name': ['reserve', 'capture', 'charge', 'wait'],
+  }))
+    it(`strands the actor if a step is ${title} without a declaration`, async () => {
+      const { deploy, sequence, ran, whyStranded } = await waiting();
+      await deploy(sequence(...names));
+      expect(await whyStranded()).to.contain('reached the stored step');
+      expect(ran).to.deep.equal([]);
+    });
 
   it('finds reordered steps by their names', async () => {
     const { deploy, sequence, finish, ran } = await waiting();
@@ -88,7 +107,7 @@ describe('a deploy that changes a durable function', () => {
   it('lets a migration drop a stored step, so that its replacement runs', async () => {
     const { deploy, sequence, finish, ran } = await waiting();
     const drop = editing((steps) => steps.filter(({ name }) => name !== 'charge'));
-    await deploy(sequence('reserve', 'bill', 'wait'), '2', drop);
+    await deploy(sequence('reserve', '+bill', 'wait'), '2', drop);
     expect([await finish(), ran]).to.deep.equal([['reserve 4', 'bill 3'], ['bill']]);
   });
 
@@ -127,8 +146,8 @@ describe('a deploy that changes a durable function', () => {
     const { deploy, sequence, finish, whyStranded } = await waiting();
     await deploy(fails('typo'));
     expect(await whyStranded()).to.contain('typo');
-    await deploy(sequence('charge', 'wait'));
-    expect(await finish()).to.deep.equal(['charge 4']);
+    await deploy(sequence('reserve', 'charge', 'wait'));
+    expect(await finish()).to.deep.equal(['reserve 4', 'charge 4']);
   });
 
   it('strands the actor if the function becomes a statechart', async () => {
@@ -168,7 +187,10 @@ describe('a deploy that changes a durable function', () => {
         (branches: typeof changed): Body =>
         async ({ step, sleep, receive }) => {
           const slowly = (name: string) =>
-            step(name, ({ attempt }) => (attempt > 1 ? name : fails('busy')()), { backOffMs: 100 });
+            step(name, ({ attempt }) => (attempt > 1 ? name : fails('busy')()), {
+              backOffMs: 100,
+              added: name === 'log',
+            });
           const winner = await Promise.race([...branches(slowly), sleep('limit', 500)]);
           await receive('wait', { type: 'go' });
           return winner;
@@ -194,7 +216,8 @@ describe('a deploy that changes a durable function', () => {
     it(`runs an added step if the function ${title}`, async () => {
       const { system, finish, ran, does } = await waiting();
       const run = fromSteps(async ({ step, receive }) => {
-        if (!isApproved((await step('screen', () => ({ status: 'approved' }))) as never)) return 'refused';
+        if (!isApproved((await step('screen', () => ({ status: 'approved' }), { added: true })) as never))
+          return 'refused';
         await step('reserve', does('reserve'));
         await step('charge', does('charge'));
         await receive('wait', { type: 'go' });

@@ -89,7 +89,7 @@ async function check(seed: number): Promise<{ kind: string; continued: number; s
     bodyOf(after, 'after'),
     declaration === 'previous' ? { version: '2', previous: [old] } : {},
   );
-  const moduleOf = (run: typeof old) => ({ run, sink, strictDeploys: true });
+  const moduleOf = (run: typeof old) => ({ run, sink });
   const ignore = (): void => {};
   await using system = await createTestSystem({
     machines: moduleOf(old),

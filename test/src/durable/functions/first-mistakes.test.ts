@@ -10,7 +10,6 @@ const ONCE = { attemptsMax: 1 };
 describe('first mistakes with functions', () => {
   it('accepts the imported actorOf, and explains the imported startActor', async () => {
     const machines = {
-      strictDeploys: true,
       inbox: fromSteps(async ({ receive }: Steps) => [
         await receive('a', { type: 'a' }),
         await receive('b', { type: 'b' }),
@@ -41,7 +40,7 @@ describe('first mistakes with functions', () => {
   ] as const)
     it(name, async () => {
       await using system = await createTestSystem({
-        machines: { machine, strictDeploys: true },
+        machines: { machine },
         services,
         onActorFailed() {},
       });
@@ -70,7 +69,6 @@ describe('first mistakes with functions', () => {
       const warnings: unknown[] = [];
       const system = await createTestSystem({
         machines: {
-          strictDeploys: true,
           order: fromSteps((steps: Steps) => steps.step('sendEmail', () => {})),
         },
         provide: { order: { steps: Object.fromEntries(fakes.map((fake) => [fake, () => {}])) } },

@@ -6,7 +6,6 @@ import { type Any, type Body, fails, never, recorder, started } from './harness.
 
 const DAY_MS = 86_400_000;
 const ONCE = { attemptsMax: 1 };
-const STRICT = { machines: { strictDeploys: true } };
 
 /** A service that is down until the test repairs it, and a callee that uses it at the depth of its input. */
 function outage() {
@@ -76,17 +75,15 @@ describe('a retry of a function', () => {
   for (const place of ['in a step', 'between steps'])
     it(`continues the branches whose results have arrived just after an error ${place}`, async () => {
       const { ran, code, repair } = outage();
-      const { actor } = await started(
-        ({ step }) =>
-          Promise.all([
-            place === 'in a step'
-              ? step('work', code('work'), ONCE)
-              : step('read', () => {}).then(code('work')),
-            ...[1, 2, 3].map((id) =>
-              step('pack', async () => await id, { id }).then(() => step('ship', code('ship'), { id })),
-            ),
-          ]),
-        STRICT,
+      const { actor } = await started(({ step }) =>
+        Promise.all([
+          place === 'in a step'
+            ? step('work', code('work'), ONCE)
+            : step('read', () => {}).then(code('work')),
+          ...[1, 2, 3].map((id) =>
+            step('pack', async () => await id, { id }).then(() => step('ship', code('ship'), { id })),
+          ),
+        ]),
       );
       expect((await actor.describe()).steps.slice(1).map(({ status }: Any) => status)).to.deep.equal([
         'done',
@@ -130,7 +127,7 @@ describe('a retry of a function', () => {
       await receive('go', { type: 'go' });
       await work;
     };
-    const { actor, system, deploy, value } = await started(body, STRICT);
+    const { actor, system, deploy, value } = await started(body);
     await actor.send({ type: 'go' });
     await deploy((steps) => steps.sleep('delay', DAY_MS, { added: true }).then(() => body(steps)));
     repair();
@@ -346,7 +343,7 @@ describe('a cancellation in an added receive', () => {
 
   it('is that of a new run if only waits lie ahead', async () => {
     const body: Body = ({ sleep }) => sleep('pause', DAY_MS);
-    const { actor, deploy, value } = await started(body, STRICT);
+    const { actor, deploy, value } = await started(body);
     await deploy(consenting(body));
     await actor.cancel();
     expect(await value()).to.equal('cancelled');
@@ -360,7 +357,7 @@ describe('a cancellation in an added receive', () => {
       setState('charged');
       await sleep('pause', DAY_MS).finally(() => step('refund', does('refund')));
     };
-    const { actor, deploy, whyStranded } = await started(body, STRICT);
+    const { actor, deploy, whyStranded } = await started(body);
     await deploy(consenting(body));
     await actor.cancel();
     expect(await whyStranded()).to.contain('timeoutMs');
@@ -380,20 +377,6 @@ describe('the warnings about a function', () => {
     await actor.cancel();
     await output();
     expect(textsOf(warnings)).to.match(/^SYNOD_CANCELLATION_CAUGHT .*signal\.throwIfAborted\(\);$/);
-  });
-
-  it('show how to get one answer from patched, unless it has an id', async () => {
-    const { deploy, warnings } = await started(({ sleep }) => sleep('pause', DAY_MS), STRICT);
-    await deploy(({ patched, sleep }) =>
-      Promise.all([
-        patched('a'),
-        patched('b', { id: 1 }),
-        sleep('pause', DAY_MS),
-        patched('a'),
-        patched('b', { id: 2 }),
-      ]),
-    );
-    expect(textsOf(warnings)).to.match(/^SYNOD_PATCH_MIXED .*const isPatched = patched\("a"\).*$/);
   });
 
   it('do not include the cancellation of a helper that is not awaited yet', async () => {

@@ -3,8 +3,6 @@ import { order as first } from './faulty-machines.ts';
 
 export { provide } from './faulty-machines.ts';
 
-export const strictDeploys = true;
-
 export const order = fromSteps(() => 'new', {
   version: '3',
   previous: [first, fromSteps(() => 'unused', { version: '2' })],

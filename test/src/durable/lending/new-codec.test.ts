@@ -6,7 +6,6 @@ describe('a job whose input cannot be decoded', () => {
   it('is stranded until a deploy', async () => {
     class Money {}
     const build = (decode: () => Money) => ({
-      strictDeploys: true,
       codecs: { money: { test: (value: unknown) => value instanceof Money, encode: () => 1, decode } },
       job: fromJob(({ input }: Job) => input instanceof Money),
     });

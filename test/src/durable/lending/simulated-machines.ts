@@ -14,8 +14,6 @@ export interface JobInput extends Work {
   readonly priority?: number;
 }
 
-export const strictDeploys = true;
-
 /** Each of the three shards coordinates one of them. */
 export const queues = Object.fromEntries([...'abcd'].map((name) => [name, { ...queue }]));
 

@@ -8,7 +8,6 @@ interface Input extends StepOptions {
   readonly does?: 'block' | 'kill';
 }
 
-export const strictDeploys = true;
 export const queues = { work: {} };
 
 export const job = fromSteps(({ input: { ledger, does, ...options }, self, step }: Steps<Input>) => {

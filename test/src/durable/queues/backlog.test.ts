@@ -29,7 +29,7 @@ async function withBacklog(renderMs?: number) {
     },
   });
   const system: Any = await createTestSystem({
-    machines: { mail, campaign, queues, strictDeploys: true },
+    machines: { mail, campaign, queues },
     threads: 1,
     inMemoryMax: 10,
   });
@@ -114,7 +114,7 @@ describe('testRaces with queues', () => {
   const job = fromSteps(({ self, step }: Steps) =>
     step('run', () => void ran.push(self.id), { queue: 'work' }),
   );
-  const options = { machines: { job, queues, strictDeploys: true }, runs: 30 };
+  const options = { machines: { job, queues }, runs: 30 };
 
   it('tries both orders of two calls of enqueue, and keeps the order within each', async () => {
     const orders = new Set<string>();

@@ -42,7 +42,6 @@ async function open(work: unknown, options: object = {}) {
     job,
     caller,
     chart: createMachine({ invoke: { id: 'call', src } }),
-    strictDeploys: true,
   };
   const system = await createTestSystem({
     machines: { ...machines, queues: { work } },

@@ -32,7 +32,7 @@ describe('a deadline that has passed during a pause', () => {
   for (const [what, jobOf] of Object.entries(jobs))
     for (const queue of ['work', undefined])
       it(`precedes the attempt of ${what}, which ${queue ? 'has a permit' : 'no longer names a queue'}`, async () => {
-        const machines = { job: jobOf('work'), queues: { work: {} }, strictDeploys: true };
+        const machines = { job: jobOf('work'), queues: { work: {} } };
         await using system: Any = await createTestSystem({ machines, onActorFailed() {} });
         await system.queue('work').pause();
         const actor = await system.start('job', { id: 'a' });
@@ -64,7 +64,7 @@ describe('the id of an ended job', () => {
     );
     const caller = fromSteps(({ call }: Steps) => call('job', 'job', { id: 'a', input: 'called' }));
     const system: Any = await createTestSystem({
-      machines: { job, caller, strictDeploys: true },
+      machines: { job, caller },
       retention,
       onActorFailed() {},
     });

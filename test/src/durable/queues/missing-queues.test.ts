@@ -27,7 +27,6 @@ async function open(queues: object) {
     };
     return {
       queues: declared,
-      strictDeploys: true,
       function: fromSteps(({ self, step }: Steps) =>
         step('ship', does(self.id), { queue }).catch(does('refund')),
       ),

@@ -14,7 +14,6 @@ describe('recurring work without system.schedule', () => {
     it(`keeps a sleep until 02:00 after a deploy of '${expression}', ${warns ? 'with' : 'without'} a warning`, async () => {
       const warnings: string[] = [];
       const build = (text: string, version: string) => ({
-        strictDeploys: true,
         nap: fromSteps(({ sleep }: Steps) => sleep('next', cron(text)), { version }),
       });
       await using system = await createTestSystem({
@@ -51,7 +50,7 @@ describe('recurring work without system.schedule', () => {
         },
       });
       await using system = await createTestSystem({
-        machines: { chart, failing, strictDeploys: true },
+        machines: { chart, failing },
         onActorFailed() {},
       });
       await system.start('failing', { id: 'f' });

@@ -28,7 +28,7 @@ describe('system.schedule', () => {
     await step('work', () => work(self.id, input), { attemptsMax: 1 });
     await receive('end', { type: 'end' });
   });
-  const machines = { job, waiter, queues: { work: {} }, strictDeploys: true };
+  const machines = { job, waiter, queues: { work: {} } };
   const { job: _, ...withoutJob } = machines;
   const open = (options: object = {}) =>
     createTestSystem({

@@ -169,8 +169,6 @@ export const IDIOMS: Record<string, { runs: Idioms; refuses: Idioms }> = {
   },
 };
 
-export const strictDeploys = true;
-
 /** Resolves with the code of the idiom's error, if it has one. */
 export const idiom = fromSteps(async ({ input: [library, verb, title], step, services }: Any) => {
   const run = async () => void (await IDIOMS[library]![verb as 'runs'][title]!(services.current.db));

@@ -6,8 +6,6 @@ export interface Desk {
 }
 type Services = AsyncServices<{ desk: Desk }>;
 
-export const strictDeploys = true;
-
 export async function provide(_: undefined, { services }: ProvideContext<Services>) {
   await services.desk.greet();
   return {};

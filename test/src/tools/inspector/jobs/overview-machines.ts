@@ -1,6 +1,5 @@
 import { fromJob, fromSteps, type Job, type Steps } from 'synod/actor';
 
-export const strictDeploys = true;
 export const queues = { mail: {}, video: { total: { concurrencyMax: 1 } } };
 
 export const zipBackUp = fromJob(
