@@ -1,6 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { TraceContext } from '../../support/tracing/span-context.ts';
 import type { RemoteActor } from '../logic/remote-actor.ts';
+import type { KeyHistory } from '../logic/steps/step-keys.ts';
 import type { Encoded } from '../messages/format.ts';
 
 /** A saved delayed event. `dueMs` is a wall-clock timestamp, so it stays valid across restarts. */
@@ -87,6 +88,8 @@ export interface SavedMachine {
   readonly isFunction?: true;
   /** Identifies the code that has last run the function. Older snapshots lack it. */
   readonly signature?: string | undefined;
+  /** Set for some functions. See `StepKeys`. */
+  readonly keyHistory?: KeyHistory;
   /** When each active state was entered, in the order of `activeStatesOf`. Older snapshots lack it. */
   readonly entered?: readonly number[];
   /** What each active state declared, in the same order. See `Declaration`. */

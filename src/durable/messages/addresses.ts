@@ -164,3 +164,16 @@ export function namesOf([machine, id]: ActorKey): ActorNames {
 export function uniqueName([machine, id]: ActorKey): string {
   return `${machine.length} ${machine}/${id}`;
 }
+
+/** Returns the incarnation of the actor that a run of a shard starts as its `count`th. */
+export function incarnationOf(nonce: string, count: number): string {
+  return `${nonce}-${count.toString(36)}`;
+}
+
+/**
+ * Returns whether the idempotency keys of an actor's steps derive from their names. The incarnations of earlier releases
+ * have no hyphen. The mark cannot be in the snapshot, because a step may have started before the first one was stored.
+ */
+export function hasNamedKeys(incarnation: string): boolean {
+  return incarnation.includes('-');
+}

@@ -28,10 +28,12 @@ export interface Reservation {
   readonly cause: string;
   readonly path: string;
   readonly number: number;
+  /** The floor of the input of that macrostep, unless it is 0. */
+  readonly floor?: number;
 }
 
 export const RESERVATIONS: Format<readonly Reservation[]> = listOf(
-  tupleOf<Reservation>({ cause: PLAIN, path: PLAIN, number: PLAIN }),
+  tupleOf<Reservation>({ cause: PLAIN, path: PLAIN, number: PLAIN, floor: PLAIN }),
 );
 
 /** The cause of a macrostep that only `retry` repeats. The name is stored. */

@@ -209,6 +209,7 @@ function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): T
       isAhead,
       isDetached,
       idempotencyKey,
+      keyDigest,
       callee,
       kept,
       isHandled,

@@ -17,6 +17,8 @@ export class ChildNumbers {
   last: number;
   /** New numbers are above this one. It belongs to the current input, so it is the same if a macrostep is repeated. */
   floor = 0;
+  /** Set if the current macrostep repeats one that was rolled back: the floor that its input had then. */
+  rolledBackFloor: number | undefined;
   /** The reservations that the current macrostep has not used, including those of other macrosteps. */
   #reserved: readonly Reservation[];
   /** The input of the current macrostep, or undefined between macrosteps. */
@@ -31,9 +33,15 @@ export class ChildNumbers {
   /** The reservations to store if the current macrostep is rolled back. */
   get reservations(): readonly Reservation[] {
     const assigned = this.#assigned ?? [];
+    const floor = this.rolledBackFloor ?? this.floor;
     return [
       ...assigned.map(
-        ({ child, number }): Reservation => ({ cause: this.#cause!, path: pathOf(child), number }),
+        ({ child, number }): Reservation => ({
+          cause: this.#cause!,
+          path: pathOf(child),
+          number,
+          ...(floor > 0 && { floor }),
+        }),
       ),
       ...this.#reserved,
     ];
@@ -42,6 +50,10 @@ export class ChildNumbers {
   /** @param cause From {@link timerCause} or {@link outcomeCause}. Undefined for any other input. */
   beginMacrostep(cause: string | undefined): void {
     this.#cause = cause ?? EVENT_CAUSE;
+    const repeated = this.#reserved.find(
+      (other) => other.cause === this.#cause || other.cause === EVENT_CAUSE,
+    );
+    this.rolledBackFloor = repeated && (repeated.floor ?? 0);
     this.#assigned = undefined;
   }
 
@@ -51,6 +63,7 @@ export class ChildNumbers {
    */
   endMacrostep(): void {
     this.#cause = undefined;
+    this.rolledBackFloor = undefined;
     this.#assigned = undefined;
     if (this.#reserved.length > 0)
       this.#reserved = this.#reserved.filter(({ cause }) => cause !== EVENT_CAUSE);

@@ -5,10 +5,11 @@ import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user
 import { RELEASE } from '../../logic/steps/definition.ts';
 import type { Change, HostedDriver, Space, StepsHost } from '../../logic/steps/host.ts';
 import { HEADROOM_BYTES } from '../../logic/steps/room.ts';
-import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
+import { type ActorKey, type ChildPath, hasNamedKeys } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { Addresses } from './addresses.ts';
+import type { ChildNumbers } from './child-numbers.ts';
 
 const COPIED: PackOptions = { pathOf: (path) => ['result', ...path], isTolerant: true };
 /** A result must fit into the event that carries it. */
@@ -30,6 +31,9 @@ export interface InstanceFunctionsOptions
     >
   > {
   readonly key: ActorKey;
+  readonly incarnation: string;
+  /** See `DeliverTask.isRepeat`. */
+  readonly isRepeat?: boolean;
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
   /** Absent where no value is stored. */
@@ -56,10 +60,12 @@ export class InstanceFunctions implements StepsHost {
   readonly space: Space;
   readonly #options: InstanceFunctionsOptions;
   readonly #addresses: Addresses;
+  readonly #numbers: ChildNumbers;
   /** The functions that hold steps for a queued cancellation, and whether each has been released. */
   #held: Map<AnyActorRef, boolean> | undefined;
 
-  constructor(options: InstanceFunctionsOptions, addresses: Addresses) {
+  constructor(options: InstanceFunctionsOptions, addresses: Addresses, numbers: ChildNumbers) {
+    this.#numbers = numbers;
     this.#options = options;
     this.#addresses = addresses;
     this.space = options.space ?? { spareBytes: Number.POSITIVE_INFINITY };
@@ -79,6 +85,18 @@ export class InstanceFunctions implements StepsHost {
 
   get retry(): StepsHost['retry'] {
     return this.#options.retry;
+  }
+
+  get hasNamedKeys(): boolean {
+    return hasNamedKeys(this.#options.incarnation);
+  }
+
+  get floor(): number {
+    return this.#numbers.floor;
+  }
+
+  get repeatedFloor(): number | undefined {
+    return this.#numbers.rolledBackFloor ?? (this.#options.isRepeat ? this.floor : undefined);
   }
 
   get eventsMax(): number {

@@ -93,12 +93,14 @@ export function saveActor(
   if (isWrapped && wrapper === undefined) return saveOther(actor, childInfo);
   const { status, value, context, output, error, machine } = snapshot;
   const children = saveChildren(actor, listingOf(actor, snapshot), childInfo, last);
+  const { keyHistory } = snapshot as FunctionSnapshot;
   const guards = providedGuards.get(machine);
   return Object.assign(
     { status, value, context, output, error, children, historyValue: saveHistory(snapshot) },
     childInfo.entriesOf(actor, snapshot),
     guards && { providedGuards: guards },
     functionOf(machine) && { isFunction: true, signature: (snapshot as FunctionSnapshot).signature },
+    keyHistory && { keyHistory },
     !isEmpty(wrapper) && { wrapper },
   ) as SavedMachine;
 }

@@ -11,7 +11,9 @@ import {
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { NotExportedError, UnsafeEditError } from '../../logic/errors.ts';
 import { functionOf } from '../../logic/steps/definition.ts';
+import { historyAfterMigration } from '../../logic/steps/step-keys.ts';
 import { checkContext } from '../../logic/steps/step-log.ts';
+import type { StepsContext, StoredStep } from '../../logic/steps/types.ts';
 import { describeThrown } from '../../logic/thrown.ts';
 import { NewerVersionError } from '../../messages/versions.ts';
 import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from '../definitions/declarations.ts';
@@ -120,6 +122,7 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
 function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOptions): SavedMachine {
   const { machine, path, past, migrate, version, isNewVersion } = subject;
   let { saved } = subject;
+  const stepsBefore = stepsBeforeMigration(subject);
   if (migrate !== undefined) {
     options.beforeAdapting?.();
     saved = applyMigration(saved, past, version, migrate);
@@ -131,7 +134,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
       `it was saved by a ${saved.isFunction ? 'function, and is a statechart' : 'statechart, and is a function'} now`,
     );
   if (saved.isFunction) {
-    if (migrate !== undefined) checkContext(saved.context);
+    if (stepsBefore !== undefined) saved = withMigratedSteps(saved, past, stepsBefore);
     // Only running the function shows whether it fits, which the instance does before it starts any step.
     plan.hasFunctions ||= isActive;
     return {
@@ -174,6 +177,23 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
     ...saved,
     children: reconcileChildren({ ...subject, saved, isAbandoned: !isActive }, plan, options),
   };
+}
+
+/** Returns a copy of the steps of a function that is migrated, because a migration may change them in place. */
+function stepsBeforeMigration({ past, saved, migrate }: Subject): StoredStep[] | undefined {
+  if (!past.isFunction || (migrate === undefined && saved.context === past.context)) return undefined;
+  return (past.context as StepsContext).steps.map((step) => ({ ...step }));
+}
+
+/** @throws Error if the migration has damaged the context. */
+function withMigratedSteps(
+  saved: SavedMachine,
+  past: SavedMachine,
+  before: readonly StoredStep[],
+): SavedMachine {
+  checkContext(saved.context);
+  const keyHistory = historyAfterMigration(past.keyHistory, before, (saved.context as StepsContext).steps);
+  return keyHistory === undefined ? saved : { ...saved, keyHistory };
 }
 
 /** Reconciles what the active states of a running machine declare. */

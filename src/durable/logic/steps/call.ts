@@ -23,6 +23,10 @@ export function isProtected({ request }: Call): boolean {
   return request.options?.cancellable === false;
 }
 
+export function isAdded({ request }: Call): boolean {
+  return request.options?.added === true;
+}
+
 export function runsCode(call: Call): call is Call<CodeRequest> {
   return call.request.kind === 'step';
 }

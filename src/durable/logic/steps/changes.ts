@@ -1,4 +1,4 @@
-import { type Call, isProtected } from './call.ts';
+import { type Call, isAdded, isProtected } from './call.ts';
 import { describeCall } from './definition.ts';
 import { type Deviation, JobChangedError, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
@@ -162,10 +162,6 @@ function detachAnswers({ ahead }: Execution, log: StepLog): void {
     log.detach(key);
     ahead.delete(key);
   }
-}
-
-function isAdded({ request }: Call): boolean {
-  return request.options?.added === true;
 }
 
 /** An added step with which the function has caught up before is a step like any other. */

@@ -1,13 +1,13 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
-import { idempotencyKey } from '../gated-machine.ts';
 import type { Attempts } from '../retry/progress.ts';
 import type { Cancellation, Ending } from './cancellation.ts';
 import { DUE, type DueEvent, FAILURE } from './definition.ts';
 import type { StepsHost } from './host.ts';
 import type { Progress } from './progress.ts';
 import type { Room } from './room.ts';
+import type { StepKeys } from './step-keys.ts';
 import type { Result, StepLog } from './step-log.ts';
 import type { OpenStep } from './step-states.ts';
 import type { UnreceivedEvents } from './unreceived-events.ts';
@@ -17,6 +17,7 @@ import type { StepChildren } from './work/step-children.ts';
 interface DriverInputsOptions {
   readonly host: StepsHost;
   readonly log: StepLog;
+  readonly keys: StepKeys;
   readonly room: Room;
   readonly events: UnreceivedEvents;
   readonly children: StepChildren;
@@ -32,6 +33,7 @@ export class DriverInputs {
   #cause: 'load' | 'result' | 'event' | 'failure' = 'load';
   readonly #host: StepsHost;
   readonly #log: StepLog;
+  readonly #keys: StepKeys;
   readonly #room: Room;
   readonly #events: UnreceivedEvents;
   readonly #children: StepChildren;
@@ -43,6 +45,7 @@ export class DriverInputs {
   constructor(options: DriverInputsOptions) {
     this.#host = options.host;
     this.#log = options.log;
+    this.#keys = options.keys;
     this.#room = options.room;
     this.#events = options.events;
     this.#children = options.children;
@@ -64,6 +67,7 @@ export class DriverInputs {
   }
 
   accept(event: EventObject): void {
+    this.#keys.noteInput();
     if (isOutcome(event)) {
       const key = this.#log.openKeys.get(event.actorId);
       this.#cause = 'result';
@@ -94,6 +98,7 @@ export class DriverInputs {
 
   /** Brings the function up to date with the stored steps, which other code may have written. */
   *load(): Generator<void, void> {
+    if (this.#log.size === 0) this.#keys.noteInput();
     for (const id of this.#children.ids) {
       const key = this.#log.openKeys.get(id);
       if (key === undefined) {
@@ -148,7 +153,7 @@ export class DriverInputs {
     const attempts: Partial<Attempts> = child?.getSnapshot() ?? {};
     if (result.status !== 'error') this.#callees.noteRepaired(key);
     else if (!this.#children.isInterrupted(step.child)) this.#callees.keep(key, execution.waiting.get(key));
-    const ending = child === undefined ? result : withAttempts(result, step, child);
+    const ending = child === undefined ? result : withAttempts(result, step, child, this.#keys);
     // A child that is done has taken effect, even if its result has then become an error because it was too large.
     const isInDoubt = attempts.isInDoubt ?? attempts.status === 'done';
     if (this.#cancellation.withholds(key, ending, isInDoubt)) return;
@@ -157,13 +162,13 @@ export class DriverInputs {
 }
 
 /** Adds what only the child knows about the attempts of a `step`, because that child is about to be removed. */
-function withAttempts(result: Result, step: OpenStep, child: AnyActorRef): Ending {
+function withAttempts(result: Result, step: OpenStep, child: AnyActorRef, keys: StepKeys): Ending {
   const { retry, interruptions }: Partial<Attempts> = child.getSnapshot();
   if (retry === undefined) return result;
   return {
     ...result,
     ...(retry.attempt > 1 && { attempts: retry.attempt, lastError: retry.lastError! }),
-    ...(result.status === 'error' && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child) }),
+    ...(result.status === 'error' && { idempotencyKey: keys.keyOf(step, child) }),
     ...(interruptions && { interruptions }),
   };
 }

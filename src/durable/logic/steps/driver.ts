@@ -29,6 +29,7 @@ import { PLAIN_HOST } from './plain-host.ts';
 import { type Difference, Progress } from './progress.ts';
 import { Room } from './room.ts';
 import { BadStepError } from './scope.ts';
+import { type KeyHistory, StepKeys } from './step-keys.ts';
 import type { Result } from './step-log.ts';
 import { StepLog } from './step-log.ts';
 import { StepRegistrar } from './step-registrar.ts';
@@ -67,7 +68,8 @@ const DRIVER = Symbol.for('synod.stepsRun');
 
 /** Identifies the code that has last run a function. Older snapshots lack the signature. */
 type CodeLabel = { readonly [Key in 'version' | 'signature']?: FunctionCode[Key] | undefined };
-export type FunctionSnapshot = AnyMachineSnapshot & CodeLabel;
+export type FunctionSnapshot = AnyMachineSnapshot &
+  CodeLabel & { readonly keyHistory?: KeyHistory | undefined };
 
 export function codeLabelOf({ version, signature }: CodeLabel): CodeLabel {
   return { version, signature };
@@ -88,6 +90,7 @@ export class Driver implements HostedDriver {
   readonly #host: StepsHost;
   readonly #environment: Environment;
   readonly #log: StepLog;
+  readonly #keys: StepKeys;
   readonly #events: UnreceivedEvents;
   readonly #children: StepChildren;
   readonly #callees: Callees;
@@ -117,11 +120,12 @@ export class Driver implements HostedDriver {
     };
     const children = new StepChildren(snapshot.children as Record<string, AnyActorRef>, scope, host);
     const log = new StepLog(context, (child) => children.stop(child));
+    const keys = new StepKeys(self, host, log, snapshot.keyHistory, definition.job !== undefined);
     const room = new Room(host, log, String(reference.id));
     const events = new UnreceivedEvents(context.events, self, host, room);
     const callees = new Callees(self, log, children);
     const nowMs = (): number => Math.floor(host.timeMs(self));
-    const registrar = new StepRegistrar({ self, host, log, room, children, nowMs });
+    const registrar = new StepRegistrar({ self, host, log, keys, room, children, nowMs });
     const retries = new OperatorRetries({
       self,
       host,
@@ -150,6 +154,7 @@ export class Driver implements HostedDriver {
     const inputs = new DriverInputs({
       host,
       log,
+      keys,
       room,
       events,
       children,
@@ -158,11 +163,23 @@ export class Driver implements HostedDriver {
       cancellation,
       nowMs,
     });
-    this.#work = new StepWork({ scope, host, environment, log, children, callees, progress, inputs, nowMs });
+    this.#work = new StepWork({
+      scope,
+      host,
+      environment,
+      log,
+      keys,
+      children,
+      callees,
+      progress,
+      inputs,
+      nowMs,
+    });
     this.#scope = scope;
     this.#host = host;
     this.#environment = environment;
     this.#log = log;
+    this.#keys = keys;
     this.#events = events;
     this.#children = children;
     this.#callees = callees;
@@ -236,6 +253,7 @@ export class Driver implements HostedDriver {
       ...snapshot,
       version: this.#environment.definition.version,
       signature: this.#environment.definition.signature,
+      ...(this.#keys.history && { keyHistory: this.#keys.history }),
       value: this.#progress.currentName ?? snapshot.value,
       context: {
         input: this.#environment.input,

@@ -119,7 +119,7 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
       };
     },
     restoreSnapshot(saved: FunctionSnapshot, scope: AnyActorScope) {
-      const { value, context, version, signature } = saved;
+      const { value, context, version, signature, keyHistory } = saved;
       const stored = Object.entries(saved.children as Record<string, { src: unknown; snapshot: never }>);
       const actors = Object.fromEntries(stored.filter(([, { src }]) => src !== 'step'));
       const restored = restoreSnapshot(
@@ -135,6 +135,7 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
         value,
         context,
         ...codeLabelOf({ version, signature }),
+        ...(keyHistory && { keyHistory }),
       });
     },
     resolveState: (state: object) => ({ ...blank, ...state }),

@@ -34,6 +34,12 @@ export interface StepsHost {
   readonly services: unknown;
   /** Set if an operator's retry has loaded the actor. */
   readonly retry: Omit<Retry, 'input'> | undefined;
+  /** False if the keys of steps contain the numbers of their children, as in an actor that an earlier release has started. */
+  readonly hasNamedKeys: boolean;
+  /** The floor of the current input. See `ChildNumbers.floor`. */
+  readonly floor: number;
+  /** Set if the current input may have been processed before: the floor that it had then. */
+  readonly repeatedFloor: number | undefined;
   readonly space: Space;
   /** How many unreceived events a function keeps. */
   readonly eventsMax: number;

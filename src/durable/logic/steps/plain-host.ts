@@ -9,6 +9,9 @@ export const PLAIN_HOST: StepsHost = {
   key: undefined,
   services: undefined,
   retry: undefined,
+  hasNamedKeys: false,
+  floor: 0,
+  repeatedFloor: undefined,
   space: { spareBytes: Number.POSITIVE_INFINITY },
   // The default of `mailboxMax`.
   eventsMax: 10_000,

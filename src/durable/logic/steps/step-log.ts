@@ -198,7 +198,7 @@ export class StepLog {
 
   /** Stores how a step has ended. By default, its result follows all others. */
   end(key: string, ending: Pick<StoredStep, 'status' | 'endedAt'> & Partial<StoredStep>): void {
-    const { child, order: _, error, output, outcome, isInterrupted, ...step } = this.stepOf(key);
+    const { child, order: _, error, output, outcome, isInterrupted, keyDigest, ...step } = this.stepOf(key);
     const order = orderOf(this.get(key)) ?? Math.floor(this.lastOrder) + 1;
     const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
     this.set(key, { ...step, ...result, ...ending });

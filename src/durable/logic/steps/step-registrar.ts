@@ -3,12 +3,13 @@ import type { CronDelay } from '../cron.ts';
 import { scheduleOf } from '../schedule.ts';
 import { CronChangedError } from '../schedules/errors.ts';
 import type { Call } from './call.ts';
-import { isProtected } from './call.ts';
+import { isAdded, isProtected } from './call.ts';
 import { CaughtCancellationError, TooManyStepsError } from './errors.ts';
 import type { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import type { Room } from './room.ts';
+import type { StepKeys } from './step-keys.ts';
 import { keyOf, type StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 import { isOpen } from './step-states.ts';
@@ -26,6 +27,7 @@ interface StepRegistrarOptions {
   readonly self: AnyActorRef;
   readonly host: StepsHost;
   readonly log: StepLog;
+  readonly keys: StepKeys;
   readonly room: Room;
   readonly children: StepChildren;
   readonly nowMs: () => number;
@@ -36,6 +38,7 @@ export class StepRegistrar {
   readonly #self: AnyActorRef;
   readonly #host: StepsHost;
   readonly #log: StepLog;
+  readonly #keys: StepKeys;
   readonly #room: Room;
   readonly #children: StepChildren;
   readonly #nowMs: () => number;
@@ -44,6 +47,7 @@ export class StepRegistrar {
     this.#self = options.self;
     this.#host = options.host;
     this.#log = options.log;
+    this.#keys = options.keys;
     this.#room = options.room;
     this.#children = options.children;
     this.#nowMs = options.nowMs;
@@ -99,12 +103,15 @@ export class StepRegistrar {
     const stored = this.#log.get(key);
     const isOnlyRepeated = this.#log.withdrawn.has(key) && !isInserted(stored);
     const isInsertion = execution.isBehind && !isOnlyRepeated;
+    const child = this.#children.unusedIdFor(step, this.#log.openKeys);
+    const keyDigest = this.#keys.digestToStore(step, child, isInsertion && isAdded(call));
     this.#log.set(key, {
       ...step,
       status: 'running',
       startedAt,
-      child: this.#children.unusedIdFor(step, this.#log.openKeys),
+      child,
       ...(isInsertion && { insertedAtOrder: execution.insertions.orderAtStart }),
+      ...(keyDigest !== undefined && { keyDigest }),
       ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
       ...(stored?.callee && { callee: stored.callee }),
       ...(stored?.kept && { kept: stored.kept }),

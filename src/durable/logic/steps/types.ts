@@ -63,7 +63,7 @@ export interface ReceiveOptions<Type extends string, Event> extends WaitingOptio
 
 /** The argument of a step's code. */
 export interface StepContext<Input = unknown> {
-  /** The same for all attempts of this step, also after a crash. Pass it to other services. */
+  /** The same for all attempts of this step, also after a crash or a deploy. Pass it to other services. */
   readonly idempotencyKey: string;
   /** Aborted when the attempt times out, the function is cancelled, or the result is no longer needed. */
   readonly signal: AbortSignal;
@@ -345,6 +345,8 @@ export interface StoredStep extends StepName {
   readonly error?: unknown;
   /** The key of a failed step, which a retry uses again. */
   readonly idempotencyKey?: string;
+  /** The last part of the key of a running step, unless that derives from `child`. */
+  readonly keyDigest?: string;
   /** The actor of a `call` that has begun. That call never starts another. */
   readonly callee?: readonly [machine: string, id: string];
   /** Set while the function owns the callee of a call that has failed. */

@@ -1,5 +1,5 @@
 import type { Caller } from '../../messages/addresses.ts';
-import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
+import { type ActorKey, incarnationOf, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
 import { isEvent, isReadOnly, type Kind, type Operation } from '../../messages/operations.ts';
@@ -258,7 +258,7 @@ export class Intake {
   }
 
   nextIncarnation(): string {
-    return `${this.#options.nonce}.${(++this.#incarnations).toString(36)}`;
+    return incarnationOf(this.#options.nonce, ++this.#incarnations);
   }
 
   /**

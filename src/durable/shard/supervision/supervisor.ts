@@ -98,8 +98,15 @@ export class Supervisor {
   poison(actor: ManagedActor, operation: MachineOperation | undefined, reason: Symptom): void {
     const record = actor.record!;
     // Such reservations belong to an earlier failure, unless this one has interrupted its retry.
-    if (actor.mailbox.at(0)?.retry === undefined)
+    const head = actor.mailbox.at(0);
+    if (head?.retry === undefined) {
       record.reservations = record.reservations?.filter(({ cause }) => cause !== EVENT_CAUSE);
+      // The macrostep could not report its children, but the keys of its steps need only its floor. No child has this path.
+      if (operation !== undefined) {
+        const reservation = { cause: EVENT_CAUSE, path: '', number: 0, floor: head?.childFloor ?? 0 };
+        record.reservations = [...(record.reservations ?? []), reservation];
+      }
+    }
     const error = new PoisonousEventError(
       actor.key.join('/'),
       operation && this.#describe(withStepEvent(operation, record.snapshot)),

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import { fromSteps, type StepsContext } from '../../../../src/durable/logic/index.ts';
 import { rejectionOf } from '../../../errors.ts';
-import { type Body, fails, recorder, started } from './harness.ts';
+import { type Body, fails, hangs, recorder, started } from './harness.ts';
 
 /** Starts a function that runs `reserve` and `charge`, and then waits for an event. */
 async function waiting() {
@@ -288,5 +288,92 @@ describe('a deploy that changes a durable function', () => {
     expect((await rejectionOf(system.get('parent', 'p').send({ type: 'go' }))).message).to.contain(
       "reached the stored step 'charge'",
     );
+  });
+});
+
+describe('the idempotency key of a step', () => {
+  const GO = { type: 'go' };
+  const insertions: Record<string, Body> = {
+    step: ({ step }) => step('screen', () => {}),
+    sleep: ({ sleep }) => sleep('delay', 1000),
+  };
+  for (const [kind, insert] of Object.entries(insertions))
+    for (const round of [1, 2])
+      it(`survives a crash before the step is stored, if a ${kind} is then inserted in round ${round} of a loop`, async () => {
+        const keys: string[] = [];
+        let crash: Promise<void> | undefined;
+        let hasInserted = false;
+        const { system, actor, output } = await started(async (steps) => {
+          for (const current of [1, 2]) {
+            await steps.receive('wait', GO);
+            await steps.step('reserve', () => {});
+            if (crash && current === round && steps.patched('insertion')) {
+              hasInserted = true;
+              await insert(steps);
+            }
+            await steps.step('charge', ({ idempotencyKey }) => {
+              keys.push(idempotencyKey);
+              if (current === round) crash ??= system.crash();
+            });
+          }
+        });
+        await system.crash();
+        for (const _ of [1, 2]) {
+          await actor.send(GO);
+          await system.advance(5000);
+          await crash;
+        }
+        await output();
+        expect({ hasInserted, attempts: keys.length, keys: new Set(keys).size }).to.deep.equal({
+          hasInserted: true,
+          attempts: 3,
+          keys: 2,
+        });
+      });
+
+  it('differs between steps with the same label', async () => {
+    const key = ({ idempotencyKey }) => idempotencyKey;
+    const { output } = await started(async ({ step }) => [
+      await step('a:1', key),
+      await step('a', key, { id: 1 }),
+      await step('a', key, { id: 1 }),
+      await step('a', key, { id: '1#2' }),
+    ]);
+    expect(new Set(await output()).size).to.equal(4);
+  });
+
+  it('stays with a running step that a migration renames, and is new for a step that takes the name', async () => {
+    const keys: string[] = [];
+    const { deploy, output } = await started(({ step }) =>
+      step(
+        'payment',
+        hangs(({ idempotencyKey }) => keys.push(idempotencyKey)),
+      ),
+    );
+    const key = ({ idempotencyKey }) => idempotencyKey;
+    await deploy(
+      ({ step }) => Promise.all([step('charge', key), step('payment', key)]),
+      '2',
+      editing((steps) => steps.map((step) => ({ ...step, name: 'charge' }))),
+    );
+    const [charge, payment] = await output();
+    expect([charge === keys[0], payment === keys[0]]).to.deep.equal([true, false]);
+  });
+
+  it('is new for a step that a migration has dropped', async () => {
+    const keys = new Set<string>();
+    const body: Body = ({ step }) =>
+      step(
+        'charge',
+        hangs(({ idempotencyKey }) => keys.add(idempotencyKey)),
+      );
+    const { deploy } = await started(body);
+    for (const version of ['2', '3'])
+      await deploy(
+        body,
+        version,
+        editing(() => []),
+      );
+    expect(keys.size).to.equal(3);
   });
 });

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -6,21 +6,25 @@ import { createActorSystem } from '../../../../src/durable/create-actor-system.t
 import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
 import { Workplace } from '../../cli/synod-process.ts';
+import { linesOf } from '../harness.ts';
 import type { Edit } from './faulty-machines.ts';
 
 const machines = moduleBeside('./faulty-machines', import.meta.url);
+const hanging = moduleBeside('./hanging-machines', import.meta.url);
 
 /** A data folder with orders that have charged, and that wait for an event. */
 class Orders extends Workplace {
   readonly warnings: (Error & { code?: string })[] = [];
   readonly ends: unknown[] = [];
 
-  open(edit: Edit, threads = 1) {
+  readonly keys = join(this.path, 'keys');
+
+  open(edit: Edit, threads = 1, module = machines) {
     return createActorSystem({
-      machines,
+      machines: module,
       dataDir: join(this.path, 'data'),
       threads,
-      config: { edit },
+      config: { edit, keys: this.keys },
       hungMs: 3000,
       onWarning: (warning) => void this.warnings.push(warning),
       onActorFailed() {},
@@ -52,11 +56,11 @@ class Orders extends Workplace {
 }
 
 describe('faulty durable functions on threads', () => {
-  it('strands a run whose trial hangs, and loses nothing', async () => {
+  it('strands a run whose new code hangs, and loses nothing', async () => {
     using orders = new Orders();
     await orders.fill();
     {
-      await using system = await orders.open('hangsInTrial');
+      await using system = await orders.open('none', 1, hanging);
       const error = await rejectionOf(system.get('order', '1').send({ type: 'go' }));
       expect(error).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
       expect(error.message).to.contain('blocked its thread');
@@ -66,48 +70,64 @@ describe('faulty durable functions on threads', () => {
     expect(await system.get('order', '1').output()).to.equal('shipped');
   });
 
-  it('ends a check whose trials hang, and stops trying after three', async () => {
+  it('ends a check whose new code hangs, and stops trying after three', async () => {
     using orders = new Orders();
     await orders.fill(['1', '2', '3', '4', '5']);
-    const { status, stdout } = await orders.check('hangsInTrial', machines, '--hung-ms', '3000');
+    const { status, stdout } = await orders.check('none', hanging, '--hung-ms', '3000');
     expect(stdout)
       .to.match(/3 actors\n.*while loading this actor/)
       .and.match(/2 actors.*\n.*several other actors/);
     expect(status).to.equal(1);
   });
 
-  it('ignores the rejections of a trial, in a check and in a system', async () => {
+  it('keeps the key of a step that has ended its thread, if a step is inserted before the retry', async () => {
     using orders = new Orders();
     await orders.fill();
-    expect(await orders.check('rejectsInTrial')).to.include({ status: 0 });
-    await using system = await orders.open('rejectsInTrial');
-    await system.get('order', '1').send({ type: 'go' });
+    {
+      await using system = await orders.open('exits');
+      const order = system.get('order', '1');
+      await order.send({ type: 'go' });
+      expect((await rejectionOf(order.output())).cause).to.include({ code: 'SYNOD_POISONOUS_EVENT' });
+    }
+    const attempts = linesOf(orders.keys).length;
+    await using system = await orders.open('screens');
+    await system.get('order', '1').retry();
     expect(await system.get('order', '1').output()).to.equal('shipped');
+    const keys = linesOf(orders.keys);
+    expect([keys.length, new Set(keys).size]).to.deep.equal([attempts + 1, 1]);
   });
 
-  it('strands a running actor whose inserted step leads away, and continues after a rollback', async () => {
+  it('gives a step a new key if another event leads to it after the storage has gone back in time', async () => {
+    using orders = new Orders();
+    await orders.fill();
+    const [data, copy] = [join(orders.path, 'data'), join(orders.path, 'copy')];
+    cpSync(data, copy, { recursive: true });
+    const ship = async (): Promise<void> => {
+      await using system = await orders.open('none');
+      await system.get('order', '1').send({ type: 'go' });
+      await system.get('order', '1').output();
+    };
+    await ship();
+    rmSync(data, { recursive: true });
+    renameSync(copy, data);
+    await ship();
+    expect(new Set(linesOf(orders.keys)).size).to.equal(2);
+  });
+
+  it('strands a running actor whose added step leads away, and continues after a correction', async () => {
     using orders = new Orders();
     await orders.fill();
     {
       await using system = await orders.open('leadsAway');
       const order = system.get('order', '1');
       expect((await rejectionOf(order.output())).message).to.contain(
-        "ends without having reached the stored step 'charge'",
+        "would start the step 'refund' before it has reached the stored step 'charge'",
       );
       expect(await order.describe()).to.include({ isStranded: true, status: 'active' });
     }
-    await using system = await orders.open('none');
+    await using system = await orders.open('leadsOn');
     await system.get('order', '1').send({ type: 'go' });
     expect(await system.get('order', '1').output()).to.equal('shipped');
-  });
-
-  it('warns once for all threads', async () => {
-    using orders = new Orders();
-    const ids = ['1', '2', '3', '4', '5', '6'];
-    await orders.fill(ids, 2);
-    await using system = await orders.open('removes', 2);
-    for (const id of ids) await system.get('order', id).ask({ type: 'go' });
-    expect(orders.warnings.map(({ code }) => code)).to.deep.equal(['SYNOD_STEPS_CHANGED']);
   });
 
   it('describes an actor whose retry has hung', async () => {

@@ -1,21 +1,30 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { appendFileSync } from 'node:fs';
 import { fromSteps, type Provide, type Steps } from '../../../../src/durable/logic/index.ts';
 import { hang } from '../../../hang.ts';
 
 /** The edit that a deploy has made to `order`. */
-export type Edit = 'none' | 'hangsInTrial' | 'rejectsInTrial' | 'leadsAway' | 'hangs' | 'removes';
+export type Edit = 'none' | 'leadsAway' | 'leadsOn' | 'hangs' | 'exits' | 'screens';
+
+interface Config {
+  readonly edit: Edit;
+  /** The file for the keys of the step `ship`. */
+  readonly keys: string;
+}
 
 export const order = fromSteps(
-  async ({ services: { edit }, step, receive }: Steps<void, { type: 'go' }, { edit: Edit }>) => {
+  async ({ services: { edit, keys }, step, receive }: Steps<void, { type: 'go' }, Config>) => {
     if (edit === 'hangs') hang();
-    if (edit === 'hangsInTrial' && (await step('day', () => 'Monday')) !== 'Monday') hang();
-    if (edit === 'leadsAway' && !(await step('screen', () => false))) return 'refused';
-    if (edit === 'rejectsInTrial') {
-      void step('rate', () => 1.1).then((rate) => rate === 1.1 || Promise.reject(new Error('no rate')));
-      await step('hold', () => {});
-    }
-    if (edit !== 'removes') await step('charge', () => 'paid');
+    if (edit === 'leadsAway' && !(await step('screen', () => false, { added: true })))
+      return step('refund', () => 'refused');
+    if (edit === 'leadsOn') await step('screen', () => false, { added: true });
+    await step('charge', () => 'paid');
     await receive('wait', { type: 'go' });
+    if (edit === 'screens') await step('screen', () => {});
+    await step('ship', ({ idempotencyKey }) => {
+      appendFileSync(keys, `${idempotencyKey}\n`);
+      if (edit === 'exits') process.exit(1);
+    });
     return 'shipped';
   },
 );
@@ -34,6 +43,6 @@ export const report = fromSteps(({ input, step }: Steps<string | undefined>) => 
   return step('read', () => tenant.getStore());
 });
 
-export const provide: Provide<{ order: typeof order }, { edit: Edit }> = (services) => ({
+export const provide: Provide<{ order: typeof order }, Config> = (services) => ({
   order: { services },
 });

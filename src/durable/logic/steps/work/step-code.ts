@@ -1,7 +1,7 @@
 import type { AnyActorScope } from 'xstate';
 import { parentOf } from '../../../../../actors/xstate/actors.ts';
 import { isLimited } from '../../../messages/limiter-messages.ts';
-import { gates, idempotencyKey } from '../../gated-machine.ts';
+import { gates } from '../../gated-machine.ts';
 import { type AttemptCode, describeError } from '../../retry/attempt.ts';
 import { attemptOf } from '../../retry/attempt-number.ts';
 import { PlainHost } from '../../retry/plain-host.ts';
@@ -21,8 +21,7 @@ interface StepCodeOptions extends Pick<StepCode, 'holds'> {
   readonly actorScope: AnyActorScope;
   readonly host: StepsHost;
   readonly environment: Environment;
-  /** The idempotency key from before an operator's retry. */
-  readonly earlierKey: string | undefined;
+  idempotencyKey(): string;
 }
 
 /** The limits of steps under plain XState, by their function and name. */
@@ -39,7 +38,7 @@ function plainHostOf(identity: object, limitName: string): PlainHost {
 /** Returns the code and the limits for the attempts of a `step`. */
 export function codeOf(
   { step, request, context }: Call<CodeRequest>,
-  { actorScope, host, environment, earlierKey, holds }: StepCodeOptions,
+  { actorScope, host, environment, idempotencyKey, holds }: StepCodeOptions,
 ): StepCode {
   const { name, id } = step;
   const { definition, input, copy } = environment;
@@ -58,7 +57,7 @@ export function codeOf(
     create({ self, signal, emit, inTrace }) {
       const argument: StepContext = {
         get idempotencyKey() {
-          return earlierKey ?? idempotencyKey(self);
+          return idempotencyKey();
         },
         signal,
         attempt: attemptOf(self),

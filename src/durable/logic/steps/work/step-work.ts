@@ -1,12 +1,12 @@
 import type { AnyActorScope } from 'xstate';
 import { isObject } from '../../../../../actors/support/realms.ts';
-import { idempotencyKey } from '../../gated-machine.ts';
 import { type Call, isProtected, needsChild, runsCode, sendsMessage, startsCallee } from '../call.ts';
 import type { DriverInputs } from '../driver-inputs.ts';
 import type { Environment } from '../execution.ts';
 import type { StepsHost } from '../host.ts';
 import type { Progress } from '../progress.ts';
 import type { CodeRequest, MessageRequest } from '../requests.ts';
+import type { StepKeys } from '../step-keys.ts';
 import type { StepLog } from '../step-log.ts';
 import { isOpen, isOpenEnded, isRunning } from '../step-states.ts';
 import type { Callees } from './callees.ts';
@@ -41,6 +41,7 @@ interface StepWorkOptions {
   readonly host: StepsHost;
   readonly environment: Environment;
   readonly log: StepLog;
+  readonly keys: StepKeys;
   readonly children: StepChildren;
   readonly callees: Callees;
   readonly progress: Progress;
@@ -54,6 +55,7 @@ export class StepWork {
   readonly #host: StepsHost;
   readonly #environment: Environment;
   readonly #log: StepLog;
+  readonly #keys: StepKeys;
   readonly #children: StepChildren;
   readonly #callees: Callees;
   readonly #progress: Progress;
@@ -67,6 +69,7 @@ export class StepWork {
     this.#host = options.host;
     this.#environment = options.environment;
     this.#log = options.log;
+    this.#keys = options.keys;
     this.#children = options.children;
     this.#callees = options.callees;
     this.#progress = options.progress;
@@ -192,15 +195,14 @@ export class StepWork {
     const steps = calls.flatMap((call) => {
       const stored = this.#log.stepOf(call.key);
       // The step may have ended later in the same transition.
-      const step = isOpen(stored)
-        ? (this.#children.get(stored.child) as StepAttempts | undefined)
-        : undefined;
+      if (!isOpen(stored)) return [];
+      const step = this.#children.get(stored.child) as StepAttempts | undefined;
       if (step === undefined) return [];
       const code = codeOf(call, {
         actorScope: this.#scope,
         host: this.#host,
         environment: this.#environment,
-        earlierKey: stored.idempotencyKey,
+        idempotencyKey: () => this.#keys.keyOf(stored, step.ref),
         holds: () => this.#delays(call),
       });
       return { step, code };
@@ -221,7 +223,7 @@ export class StepWork {
     // A retry may withdraw the failure that has caused the abort, and then repeats the step.
     const mayRepeat = step.kind === 'step' && this.#progress.execution.failures.length > 0;
     const child = mayRepeat ? this.#children.get(step.child) : undefined;
-    const keyed = child && { idempotencyKey: step.idempotencyKey ?? idempotencyKey(child) };
+    const keyed = child && { idempotencyKey: this.#keys.keyOf(step, child) };
     this.#log.end(key, { status: 'aborted', endedAt: this.#nowMs(), ...keyed });
   }
 
