@@ -94,6 +94,7 @@ export interface SavedMachine {
   readonly entered?: readonly number[];
   /** What each active state declared, in the same order. See `Declaration`. */
   readonly declared?: readonly string[];
+  readonly removed?: readonly RemovedWork[] | undefined;
   /** The properties of the context that have changed since an active state computed a delay. */
   readonly changedContext?: readonly string[] | undefined;
   /** The `version` of a child's machine, or of a function. */
@@ -106,6 +107,15 @@ export interface SavedMachine {
   readonly opaque?: unknown;
   /** Set when a failed actor is resumed with the stored result of this child, which must not run again. */
   readonly hasResult?: true;
+}
+
+/** An invocation or a fired delay that a deploy has removed. It is kept until its state is exited. */
+export interface RemovedWork {
+  /** The index of its state, in the order of `activeStatesOf`. */
+  readonly state: number;
+  readonly identity: string;
+  /** Set for an invocation that was running, which has to start again with the same idempotency key. */
+  readonly key?: Omit<ChildAlias, 'name'>;
 }
 
 /** Identifies the code that a child machine's snapshot is meant for. */

@@ -33,7 +33,7 @@ function fitsShortForm({ snapshot, timers, lastChild, lastTimer }: SavedInstance
   const hasEnded = machine.status !== 'active' || machine.output !== undefined || machine.error !== undefined;
   if (hasEnded) return false;
   if (timers.length > 0 || lastTimer) return false;
-  if (lastChild || machine.order !== undefined) return false;
+  if (lastChild || machine.order !== undefined || machine.removed !== undefined) return false;
   if (machine.providedGuards !== undefined || machine.isFunction !== undefined) return false;
   return isEmpty(machine.children) && isEmpty(machine.historyValue);
 }

@@ -3,6 +3,7 @@ import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { scheduleOf } from '../../logic/schedule.ts';
 import { functionOf } from '../../logic/steps/definition.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
+import { providedGuards } from '../module/provided-guards.ts';
 import { machineOf } from './logic-kinds.ts';
 import { kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
 import { alwaysExits, isComplete } from './state-tree.ts';
@@ -132,14 +133,15 @@ export function reachableMachinesOf(machine: AnyStateMachine): Set<AnyStateMachi
 /**
  * Returns a hash of everything that decides how a machine's stored actors are reconciled: the version, states,
  * delays, invocations and eventless transitions of the machine and of the machines that it names or invokes,
- * with their provided implementations. A durable function counts by its text, and by the versions and texts in
- * its `previous`.
+ * with their provided implementations and the names of their provided guards. A durable function counts by its text,
+ * and by the versions and texts in its `previous`.
  */
 export function fingerprintOf(machine: AnyStateMachine): string {
   const parts: unknown[] = [];
-  for (const { root, version } of reachableMachinesOf(machine)) {
+  for (const reachable of reachableMachinesOf(machine)) {
+    const { root, version } = reachable;
     const states = statesOf(root);
-    parts.push(version);
+    parts.push(version, ...(providedGuards.get(reachable) ?? []));
     const definition = functionOf(root.machine);
     if (definition)
       parts.push(signatureOf(root.machine), ...definition.previous.map(({ signature }) => signature));

@@ -54,6 +54,10 @@ export function hasSameShape(profile: string, other: string): boolean {
   return agreeAt(PROFILE.shape, profile, other);
 }
 
+export function outlineIn(profile: string): string {
+  return profile.slice(PROFILE.outline * HASH_LENGTH, (PROFILE.outline + 1) * HASH_LENGTH);
+}
+
 function agreeAt(index: number, profile: string, other: string): boolean {
   const start = index * HASH_LENGTH;
   return profile.length > start && other.startsWith(profile.slice(start, start + HASH_LENGTH), start);

@@ -1,13 +1,13 @@
 import type { AnyMachineSnapshot, AnyStateNode } from 'xstate';
 import { enteredStatesOf } from '../../../../actors/xstate/machines.ts';
-import type { SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
+import type { RemovedWork, SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
 import { declaredBy, hasComputedDelay } from '../definitions/declarations.ts';
 import { orderOf } from '../definitions/state-order.ts';
 import { activeStatesOf } from '../definitions/state-tree.ts';
 
 export type SavedEntries = Pick<
   SavedMachine,
-  'entered' | 'declared' | 'order' | 'changedContext' | keyof VersionLabel
+  'entered' | 'declared' | 'removed' | 'order' | 'changedContext' | keyof VersionLabel
 >;
 
 /** Tracks when a running machine entered its states, and the version with which a child machine is saved. */
@@ -20,6 +20,8 @@ export class StateEntries {
   #saved: SavedEntries | undefined;
   #savedFor: unknown;
   #contexts: DelayContexts | undefined;
+  /** The removed work of the states that have not been entered again since the load. */
+  #removed: { readonly node: AnyStateNode; readonly work: RemovedWork }[] | undefined;
 
   /** @param createdMs The time of the entries that happened before the machine was watched. */
   constructor(createdMs: number, label?: VersionLabel) {
@@ -35,6 +37,7 @@ export class StateEntries {
   note(state: AnyStateNode, timeMs: number, context: unknown, changed?: readonly string[]): void {
     this.#enteredMs[state.order] = timeMs;
     this.#saved = undefined;
+    this.#removed &&= this.#removed.filter(({ node }) => node !== state);
     if (!hasComputedDelay(state)) return;
     this.#contexts ??= new DelayContexts();
     this.#contexts.note(state, context, changed);
@@ -46,6 +49,7 @@ export class StateEntries {
     const states = activeStatesOf(machine.root, value);
     for (const [index, timeMs] of entered.entries())
       this.note(states[index]!, timeMs, context, changedContext);
+    this.#removed = saved.removed?.map((work) => ({ node: states[work.state]!, work }));
   }
 
   save(snapshot: AnyMachineSnapshot): SavedEntries {
@@ -55,11 +59,15 @@ export class StateEntries {
       const states = activeStatesOf(machine.root, value);
       const entered = states.map(({ order }) => this.#enteredMs[order] ?? this.#createdMs);
       const declared = declaredBy(states);
+      const removed = this.#removed
+        ?.filter(({ node }) => states.includes(node))
+        .map(({ node, work }) => ({ ...work, state: states.indexOf(node) }));
       const order = orderOf(snapshot);
       const { version, exportedAs } = this.#label ?? {};
       this.#saved = {
         entered,
         ...(declared && { declared }),
+        ...(removed !== undefined && removed.length > 0 && { removed }),
         ...(version !== undefined && { version, ...(exportedAs && { exportedAs }) }),
         ...(order && { order }),
       };

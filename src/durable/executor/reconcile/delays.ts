@@ -7,6 +7,7 @@ import { type NewDelay, type OldDelay, pairDelays } from './delay-pairs.ts';
 import { asOf, evaluate, type Failure, notComputable, withoutProperties } from './evaluate.ts';
 import { enteredMsOf } from './past-states.ts';
 import type { Comparison, Plan } from './plan.ts';
+import { identityOfDelay, type RemovedWorks } from './removed-work.ts';
 import { describeState } from './state-value.ts';
 
 export const AFTER = 'xstate.after.';
@@ -20,7 +21,7 @@ export function delayEventOf(key: string, stateId: string): string {
  * Starts, reschedules and cancels the timers of `after`. Other timers are left alone.
  * @throws Error if a delay cannot be identified, has no implementation, or is new and cannot be computed.
  */
-export function reconcileDelays(comparison: Comparison, plan: Plan): void {
+export function reconcileDelays(comparison: Comparison, plan: Plan, removed: RemovedWorks): void {
   // The timers are looked up first, because a renamed timer may take the previous id of another.
   const timers = plan.timersOf(comparison.path);
   const olds = comparison.olds.flatMap((state) =>
@@ -33,7 +34,12 @@ export function reconcileDelays(comparison: Comparison, plan: Plan): void {
   const delays = new MachineDelays(comparison, plan);
   for (const old of pairs.olds) delays.cancel(old);
   for (const [delay, old] of pairs.all) delays.update(old, delay);
-  for (const delay of pairs.currents) delays.start(delay);
+  for (const delay of pairs.currents) {
+    const hasFired = removed.take(delay.state, identityOfDelay(delay)) !== undefined;
+    if (!hasFired || delay.exits) delays.start(delay);
+  }
+  for (const old of pairs.olds)
+    if (old.timers.length === 0) removed.add(old.state, { identity: identityOfDelay(old) });
 }
 
 class MachineDelays {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateNode } from 'xstate';
 import type { SavedChild } from '../../data/saved-machine.ts';
 import { UnsafeEditError } from '../../logic/errors.ts';
@@ -8,6 +9,7 @@ import {
   statesInvoking,
 } from '../definitions/declarations.ts';
 import { hasSameOutline, hasSameShape, hasSameText } from '../definitions/signatures.ts';
+import { evaluate } from './evaluate.ts';
 import { originOf } from './migrations.ts';
 import { Pairs, type Rule } from './pairs.ts';
 import type { PastState } from './past-states.ts';
@@ -105,12 +107,22 @@ export function pairInvocations(comparison: Comparison): Pairs<OldInvocation, Ne
       old.state.declaration.invocations[current.index]?.id === old.id &&
       mayBeRebuilt(old.state, current.state, pairs),
   );
+  for (const [current, old] of pairs.all)
+    if (mayBeReplaced(old, current, comparison)) throw ambiguity(old, [current]);
   for (const old of pairs.olds) {
     checkHasNotMoved(old, comparison);
     const candidates = [...pairs.currents].filter((current) => !isUnrelated(old, current));
     if (candidates.length > 0) throw ambiguity(old, candidates);
   }
   return pairs;
+}
+
+/** Without an `id`, an edit of the input looks the same as other work for the same logic, which would never run. */
+function mayBeReplaced(old: OldInvocation, current: NewInvocation, { saved }: Comparison): boolean {
+  if (hasChosenId(old, current) || hasSameOutline(old.input, current.input)) return false;
+  const snapshot = isRunning(old) ? old.child!.entry.snapshot : {};
+  const result = evaluate(current.state.invoke[current.index]!.input, saved.context);
+  return !('input' in snapshot && 'value' in result && isDeepStrictEqual(snapshot.input, result.value));
 }
 
 /** Returns whether the invocations of a state differ in nothing but the source text of functions. */

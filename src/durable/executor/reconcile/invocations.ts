@@ -2,6 +2,7 @@ import type { AnyStateMachine } from 'xstate';
 import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { addressNameOf, type ChildAlias, type SavedChild } from '../../data/saved-machine.ts';
 import { UnsafeEditError } from '../../logic/errors.ts';
+import { functionOf } from '../../logic/steps/definition.ts';
 import { invokedLogicOf } from '../definitions/declarations.ts';
 import { hasSameOutline, hasSameShape, hasSameText } from '../definitions/signatures.ts';
 import { evaluate, notComputable } from './evaluate.ts';
@@ -13,6 +14,7 @@ import {
   pairInvocations,
 } from './invocation-pairs.ts';
 import type { Comparison, PendingInvocation, Plan } from './plan.ts';
+import { identityOfInvocation, type RemovedWorks } from './removed-work.ts';
 import { describeState } from './state-value.ts';
 
 interface ReconciledInvocations {
@@ -25,7 +27,11 @@ interface ReconciledInvocations {
  * Decides which invocations continue, restart, start and are cancelled. Spawned children are left alone.
  * @throws Error if an invocation cannot be identified or cannot start.
  */
-export function reconcileInvocations(comparison: Comparison, plan: Plan): ReconciledInvocations {
+export function reconcileInvocations(
+  comparison: Comparison,
+  plan: Plan,
+  removed: RemovedWorks,
+): ReconciledInvocations {
   const { saved, path } = comparison;
   const pairs = pairInvocations(comparison);
   const children = { ...saved.children };
@@ -53,7 +59,11 @@ export function reconcileInvocations(comparison: Comparison, plan: Plan): Reconc
       drop(old);
     }
   }
-  pending.push(...startNew(pairs.currents, children, comparison, plan));
+  pending.push(...startNew(pairs.currents, children, comparison, plan, removed));
+  for (const old of pairs.olds) {
+    const key = isRunning(old) && keyOf(old, comparison, plan);
+    removed.add(old.state, { identity: identityOfInvocation(old), ...(key && { key }) });
+  }
   return { children, pending };
 }
 
@@ -64,12 +74,13 @@ function continuedChild(child: SavedChild, old: OldInvocation, current: NewInvoc
   return { ...child, src, systemId, syncSnapshot: !!onSnapshot, ...(alias && { alias }) };
 }
 
-/** Plans the start of the invocations that have no predecessor, unless they have a child already. */
+/** Plans the start of the invocations that have no predecessor, unless they have a child already or have finished before. */
 function startNew(
   invocations: Iterable<NewInvocation>,
   children: Readonly<Record<string, SavedChild>>,
   comparison: Comparison,
   plan: Plan,
+  removed: RemovedWorks,
 ): PendingInvocation[] {
   const { past, path } = comparison;
   const pending: PendingInvocation[] = [];
@@ -81,9 +92,13 @@ function startNew(
       if (children[id]!.src !== state.invoke[index]!.src) throw idTaken(current);
       continue;
     }
+    const earlier = removed.take(state, identityOfInvocation(current));
+    if (earlier !== undefined && earlier.key === undefined) continue;
+    if (earlier !== undefined) checkCanResume(current);
     checkCanStart(current, comparison);
     // Events for the previous holder of the id must not reach the new child.
-    const alias = names.includes(id) ? { name: `${id}#${++plan.lastChild}` } : undefined;
+    const needsAlias = names.includes(id) || earlier !== undefined;
+    const alias = needsAlias ? { name: `${id}#${++plan.lastChild}`, ...earlier?.key } : undefined;
     pending.push({ state, index, alias });
     plan.note(path, `starts the invocation '${id}' of ${describeState(state)}`);
   }
@@ -109,8 +124,6 @@ function restart(
 ): PendingInvocation {
   const { state, index } = current;
   checkKeepsKey(old, current);
-  const alias = aliasOf(old);
-  const keyNumber = alias.keyNumber ?? plan.numberOf([...comparison.path, alias.name]);
   // A request that keeps its idempotency key should keep its content, unless both logic and input were edited.
   // Unless the name has changed too, a difference between two functions may be due to a build.
   const hasSameInput = old.name === current.name ? hasSameShape : hasSameOutline;
@@ -122,13 +135,35 @@ function restart(
     'value' in evaluate(state.invoke[index]!.input, comparison.saved.context);
   const kept = isRewritten ? undefined : inputOf(old.child!.entry);
   if (kept === undefined || current.kind === '') checkCanStart(current, comparison);
-  return { state, index, kept, alias: { ...alias, ...(keyNumber !== undefined && { keyNumber }) } };
+  return { state, index, kept, alias: { ...aliasOf(old), ...keyOf(old, comparison, plan) } };
+}
+
+/** Returns the parts of an alias that give another child the idempotency key of an invocation's child. */
+function keyOf(old: OldInvocation, { path }: Comparison, plan: Plan): Omit<ChildAlias, 'name'> {
+  const { name, keyName = old.id, keyNumber = plan.numberOf([...path, name]) } = aliasOf(old);
+  return { keyName, ...(keyNumber !== undefined && { keyNumber }) };
+}
+
+/** The progress of a removed machine is not kept, and its steps and invocations would get new keys. */
+function checkCanResume(current: NewInvocation): void {
+  const isFunction = functionOf(invokedLogicOf(current.state, current.index)) !== undefined;
+  if (isFunction || hasOwnInvocations(current))
+    throw new UnsafeEditError(
+      `an earlier deploy has cancelled the invocation '${current.id}', so its work would run again with other ` +
+        'idempotency keys: give it a new `id` to start it again all the same',
+    );
+}
+
+function hasOwnInvocations({ kind, state, index }: NewInvocation): boolean {
+  if (kind !== 'machine') return false;
+  const machine = invokedLogicOf(state, index) as AnyStateMachine;
+  return statesOf(machine.root).some(({ invoke }) => invoke.length > 0);
 }
 
 /** The children of a machine have keys of their own, so work that moves into or out of one would get a new key. */
-function checkKeepsKey(old: OldInvocation, { id, kind, state, index }: NewInvocation): void {
-  const machine = kind === 'machine' ? (invokedLogicOf(state, index) as AnyStateMachine) : undefined;
-  const isWrapped = machine !== undefined && statesOf(machine.root).some(({ invoke }) => invoke.length > 0);
+function checkKeepsKey(old: OldInvocation, current: NewInvocation): void {
+  const { id } = current;
+  const isWrapped = hasOwnInvocations(current);
   const isUnwrapped = Object.keys(old.child!.entry.snapshot.children ?? {}).length > 0;
   if (isWrapped || isUnwrapped)
     throw new UnsafeEditError(

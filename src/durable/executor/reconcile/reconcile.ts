@@ -24,6 +24,7 @@ import { activeStatesOf, isComplete } from '../definitions/state-tree.ts';
 import type { Migrate, UserCode } from '../module/machines-module.ts';
 import { machineIn } from '../module/machines-module.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
+import { providedGuards } from '../module/provided-guards.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
 import { reconcileInvocations } from './invocations.ts';
@@ -31,6 +32,7 @@ import { inferDeclarations } from './migrations/inferred-declarations.ts';
 import { applyMigration, childVersioningOf, keepsCode, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';
+import { RemovedWorks } from './removed-work.ts';
 import { continueAfterSkip } from './repeating-delays.ts';
 import { describeState, fitValue } from './state-value.ts';
 
@@ -142,6 +144,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
       children: reconcileChildren({ ...subject, saved, isAbandoned: !isActive }, plan, options),
     };
   }
+  noteProvidedGuards(subject, plan);
   const { value, added } = fitValue(machine, saved);
   const states = activeStatesOf(machine.root, value);
   const isUnchanged = saved === past && hasSameStates(subject, states);
@@ -157,7 +160,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
     saved = { ...saved, historyValue };
   }
   if (!isUnchanged) {
-    saved = { ...saved, value, children: markedChildrenOf(saved, past) };
+    saved = { ...saved, value, children: markedChildrenOf(saved, past), removed: undefined };
     if (isActive) {
       options.beforeAdapting?.();
       saved = reconcileStates({ machine, path, past, saved, olds, states, added, isNewVersion }, plan);
@@ -196,6 +199,13 @@ function withMigratedSteps(
   return keyHistory === undefined ? saved : { ...saved, keyHistory };
 }
 
+/** Callers know only from the stored snapshot which guards they cannot evaluate, so a new one is worth a write. */
+function noteProvidedGuards({ machine, path, past, isAbandoned }: Subject, plan: Plan): void {
+  if (past.status !== 'active' || isAbandoned) return;
+  for (const name of providedGuards.get(machine) ?? [])
+    if (!past.providedGuards?.includes(name)) plan.note(path, `uses the provided guard '${name}'`);
+}
+
 /** Reconciles what the active states of a running machine declare. */
 function reconcileStates(comparison: Comparison, plan: Plan): SavedMachine {
   const { path, past, saved, olds, states, added } = comparison;
@@ -203,8 +213,9 @@ function reconcileStates(comparison: Comparison, plan: Plan): SavedMachine {
     plan.lacksDeclarations = true;
     inferDeclarations(comparison, plan);
   }
-  reconcileDelays(comparison, plan);
-  const { children, pending } = reconcileInvocations(comparison, plan);
+  const removed = new RemovedWorks(past.removed, olds, states);
+  reconcileDelays(comparison, plan, removed);
+  const { children, pending } = reconcileInvocations(comparison, plan, removed);
   const pastOf = (state: unknown) => olds.find(({ current }) => current === state)?.declaration;
   const completed = states
     .filter((state) => state.parent === undefined || (hasOnDone(state) && !pastOf(state)?.isDone))
@@ -218,7 +229,7 @@ function reconcileStates(comparison: Comparison, plan: Plan): SavedMachine {
   for (const state of eventless) plan.note(path, `evaluates the \`always\` of ${describeState(state)}`);
   if (added.length + pending.length + completed.length + eventless.length > 0)
     plan.catchUps.push({ path, added, invocations: pending, completed });
-  return { ...saved, children };
+  return { ...saved, children, removed: removed.saved };
 }
 
 function reconcileChildren(

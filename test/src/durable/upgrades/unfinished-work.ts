@@ -67,6 +67,14 @@ const stepsInEveryState: Work = {
     const attempts = readFileSync(keys, 'utf8').trim().split('\n');
     const steps = attempts.map((line) => line.split(' ')[0]!);
     expect(new Set(attempts).size, 'keys').to.equal(new Set(steps).size);
+    // The earlier release has recorded the first key of each of these steps, so the check above compares the releases.
+    for (const step of ['waiting/running', 'waiting/backingOff', 'failed/running', 'fragile'])
+      expect(
+        steps.filter((other) => other === step),
+        step,
+      ).to.have.length.above(1);
+    // A key of the earlier release ends with the incarnation. That must also hold for the steps that have started since.
+    for (const attempt of attempts) expect(attempt).to.match(/\/step#\d+@[^/]+$/);
     const once = steps.filter((step) => /done|handled|cancelled.(running|queued)/.test(step));
     expect(once)
       .to.have.length(7)

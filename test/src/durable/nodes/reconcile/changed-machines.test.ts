@@ -205,14 +205,17 @@ describe('reconciling an actor with a changed machine', () => {
     });
 
     it('restarts with the same key and input when a promise becomes a machine, and back', async () => {
-      const invoke = invoking('x', { input: ({ event }: { event: { type: string } }) => event.type });
+      const invoke = invoking('x', {
+        id: 'job',
+        input: ({ event }: { event: { type: string } }) => event.type,
+      });
       const inputs: unknown[] = [];
       const x = machineOf({ context: ({ input }: { input: unknown }) => ({ count: inputs.push(input) }) });
       actor.start(waiting({ invoke }, named('x')));
       await actor.resolve();
       actor.deploy(waiting({ invoke }, { actors: { x } }));
       await actor.pass();
-      actor.deploy(waiting({ invoke: invoking('x') }, named('x')));
+      actor.deploy(waiting({ invoke: invoking('x', { id: 'job' }) }, named('x')));
       expect([inputs, log]).to.deep.equal([['xstate.init'], []]);
       expect(actor.calls.map(({ key }) => key)).to.deep.equal([actor.calls[0]!.key, actor.calls[0]!.key]);
     });
@@ -256,10 +259,92 @@ describe('reconciling an actor with a changed machine', () => {
     });
 
     it('keeps the key and input of the only invocation of a named logic through several edits', () => {
-      const edited = invoking('x', { input: 2, onError: 'b' });
+      const edited = invoking('x', { input: () => 1, onError: 'b' });
       actor.start(waiting({ invoke: invoking('x', { input: 1 }) }, named('x')));
       actor.deploy(waiting({ invoke: edited }, named('x')));
       expect(actor.live.map(({ key, input }) => [key, input])).to.deep.equal([[actor.calls[0]!.key, 1]]);
+    });
+
+    for (const isFinished of [false, true])
+      it(`reports other input for a ${isFinished ? 'finished' : 'running'} invocation without an id, until an id continues it`, async () => {
+        actor.start(waiting({ invoke: invoking('x', { input: 'ann' }) }, named('x')));
+        if (isFinished) await actor.resolve();
+        await actor.pass();
+        const edited = (id?: string) =>
+          waiting({ invoke: invoking('x', { input: 'ben', ...(id && { id }) }) }, named('x'));
+        expect(() => actor.deploy(edited())).to.throw("give the one that continues it `id: '0.m.a'`");
+        actor.deploy(edited('0.m.a'));
+        expect(new Set(actor.calls.map(({ key, input }) => `${key} ${input}`)).size).to.equal(1);
+      });
+
+    describe('that a rollback has removed', () => {
+      const without = () => waiting({ on: { again: { target: 'a', reenter: true } } }, named('x'));
+      /** Rolls back, and stores the actor twice. */
+      const rollBack = () => {
+        actor.deploy(without());
+        actor.deploy(without());
+      };
+
+      for (const id of ['job', undefined]) {
+        const added = () => waiting({ invoke: invoking('x', id === undefined ? {} : { id }) }, named('x'));
+        const title = id === undefined ? 'without an id' : 'with an id';
+
+        it(`does not repeat a finished invocation ${title}`, async () => {
+          await actor.start(added()).resolve();
+          await actor.pass();
+          for (const _ of [1, 2]) {
+            rollBack();
+            actor.deploy(added());
+            actor.deploy(added());
+          }
+          expect(actor.calls).to.have.length(1);
+        });
+
+        it(`restarts a running invocation ${title} with its key`, async () => {
+          actor.start(added());
+          for (const _ of [1, 2]) {
+            rollBack();
+            actor.deploy(added());
+          }
+          await actor.resolve();
+          await actor.pass();
+          expect([actor.calls.length, new Set(actor.calls.map(({ key }) => key)).size, log]).to.deep.equal([
+            3,
+            1,
+            ['x got x'],
+          ]);
+        });
+
+        it(`starts an invocation ${title} if its state was entered again meanwhile`, async () => {
+          await actor.start(added()).resolve();
+          await actor.pass();
+          rollBack();
+          actor.send('again');
+          actor.deploy(added());
+          expect(new Set(actor.calls.map(({ key }) => key)).size).to.equal(2);
+        });
+      }
+
+      it('reports a cancelled machine with invocations, until it has another id', () => {
+        const added = (id: string) =>
+          waiting({ invoke: { id, src: machineOf({ invoke: { src: 'x' } }, named('x')) } });
+        actor.start(added('job'));
+        rollBack();
+        expect(() => actor.deploy(added('job'))).to.throw(
+          "an earlier deploy has cancelled the invocation 'job'",
+        );
+        actor.deploy(added('again'));
+        expect(actor.live).to.have.length(1);
+      });
+
+      it('does not fire a delay again either', async () => {
+        const added = () => waiting({ after: { 50: { actions: note('reminder') } } });
+        await actor.start(added()).pass(100);
+        rollBack();
+        actor.deploy(added());
+        await actor.pass(100);
+        expect(log).to.deep.equal(['reminder at 50']);
+      });
     });
 
     describe('of inactive states', () => {

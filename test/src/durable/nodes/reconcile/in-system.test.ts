@@ -41,6 +41,22 @@ describe('deploying a changed machine to a system', () => {
       expect(keys.size).to.equal(1);
     });
 
+  it('makes `can` throw for a guard that only the new code provides', async () => {
+    const order = setup({ guards: { isAllowed: () => false } }).createMachine({
+      on: { pay: { guard: 'isAllowed', actions: () => {} } },
+    });
+    await using system = await createTestSystem({ machines: { order } });
+    const actor = await system.start('order', { id: 'a' });
+    expect((await actor.getSnapshot()).can({ type: 'pay' })).to.equal(false);
+    await system.deploy({
+      machines: { order, provide: () => ({ order: { guards: { isAllowed: () => true } } }) },
+    });
+    const snapshot = await actor.getSnapshot();
+    expect(() => snapshot.can({ type: 'pay' }))
+      .to.throw()
+      .with.property('code', 'SYNOD_GUARD_UNAVAILABLE');
+  });
+
   it('returns a snapshot after a finished inline invocation has been rebuilt and moved', async () => {
     let runs = 0;
     const invoke = (source: string) => ({ src: fromPromise(withSource(async () => runs++, source)) });

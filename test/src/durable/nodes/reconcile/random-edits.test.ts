@@ -112,7 +112,12 @@ async function deployRandomEdits(seed: number, trace: string[]): Promise<boolean
     // Each of these edits changes two things, or needs a migration.
     const isHard = /rename |State|And|InvocationForm/.test(edits.join());
     const count = edits.filter((edit) => edit !== 'minify').length;
-    expect(isHard || count > 1, 'a single edit or a build must not strand an actor').to.equal(true);
+    // Without an `id`, a compiled `input` looks like that of other work.
+    const mayBeOtherWork = edits.includes('compile') && /unclear whether .* `id: '\d+\./.test(String(error));
+    expect(
+      isHard || mayBeOtherWork || count > 1,
+      'a single edit or a build must not strand an actor',
+    ).to.equal(true);
     expect([actor.calls, [...log.active.keys()]]).to.deep.equal([[], [...wasActive]]);
     design = first;
     expect(actor.deploy(moduleOf(first, actor, log)).changes).to.deep.equal([]);
