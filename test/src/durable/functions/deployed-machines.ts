@@ -15,7 +15,7 @@ export const order = fromSteps(
           if (name === 'charge' && attempt > 1) return { receipt: 17 };
           throw new Error(name === 'charge' ? 'the bank is busy' : 'this step must not run');
         },
-        { backOffMs: 1 },
+        { backOffMs: 1, added: name === 'screen' },
       );
     await receive('confirmation', { type: 'go', timeoutMs: 86_400_000 });
   },

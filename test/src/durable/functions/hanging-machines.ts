@@ -3,3 +3,5 @@ import { fromSteps } from '../../../../src/durable/logic/index.ts';
 import { hang } from '../../../hang.ts';
 
 export const order = fromSteps(() => hang());
+
+export const provide = () => ({});
