@@ -7,7 +7,7 @@ import type { StepsContext, StoredAnswer, StoredStep } from './types.ts';
 export type Result = Pick<StoredStep, 'status' | 'output' | 'error'>;
 
 /** A stored step, or a stored answer of `patched`. */
-export type Entry = CallName & Partial<Pick<StoredStep, 'status'>>;
+export type Entry = CallName & Partial<Pick<StoredStep, 'status' | 'isAhead'>>;
 
 /** Identifies a call within its function. */
 export function keyOf({ kind, name, id, number = 1 }: CallName): string {

@@ -364,8 +364,8 @@ export interface StoredStep extends StepName {
   /** Describes the error of the last attempt that failed, if the step had several attempts. */
   readonly lastError?: AttemptError;
   /**
-   * Set if the function does not have to reach the step, until it asks for the step again. Only older data has it, for
-   * a step that a deploy has removed, and whenever `isAhead` is set.
+   * Set if the function does not have to reach the step, until it asks for the step again. That is the case after a
+   * cancellation in an added step. Older data also has it for a removed step, and whenever `isAhead` is set.
    */
   readonly isDetached?: true;
   /** Set in older data if a step was inserted before this one without a declaration, until the function has reached it. */
