@@ -1,7 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { TraceContext } from '../../support/tracing/span-context.ts';
 import type { RemoteActor } from '../logic/remote-actor.ts';
-import type { KeyHistory } from '../logic/steps/step-keys.ts';
+import type { KeyHistory } from '../logic/steps/work/step-keys.ts';
 import type { Encoded } from '../messages/format.ts';
 
 /** A saved delayed event. `dueMs` is a wall-clock timestamp, so it stays valid across restarts. */

@@ -11,9 +11,9 @@ import {
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { NotExportedError, UnsafeEditError } from '../../logic/errors.ts';
 import { functionOf } from '../../logic/steps/definition.ts';
-import { historyAfterMigration } from '../../logic/steps/step-keys.ts';
 import { checkContext } from '../../logic/steps/step-log.ts';
 import type { StepsContext, StoredStep } from '../../logic/steps/types.ts';
+import { historyAfterMigration } from '../../logic/steps/work/step-keys.ts';
 import { describeThrown } from '../../logic/thrown.ts';
 import { NewerVersionError } from '../../messages/versions.ts';
 import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from '../definitions/declarations.ts';

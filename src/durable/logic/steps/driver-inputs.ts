@@ -7,12 +7,12 @@ import { DUE, type DueEvent, FAILURE } from './definition.ts';
 import type { StepsHost } from './host.ts';
 import type { Progress } from './progress.ts';
 import type { Room } from './room.ts';
-import type { StepKeys } from './step-keys.ts';
 import type { Result, StepLog } from './step-log.ts';
 import type { OpenStep } from './step-states.ts';
 import type { UnreceivedEvents } from './unreceived-events.ts';
 import type { Callees } from './work/callees.ts';
 import type { StepChildren } from './work/step-children.ts';
+import type { StepKeys } from './work/step-keys.ts';
 
 interface DriverInputsOptions {
   readonly host: StepsHost;

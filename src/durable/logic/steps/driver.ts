@@ -29,7 +29,6 @@ import { PLAIN_HOST } from './plain-host.ts';
 import { type Difference, Progress } from './progress.ts';
 import { Room } from './room.ts';
 import { BadStepError } from './scope.ts';
-import { type KeyHistory, StepKeys } from './step-keys.ts';
 import type { Result } from './step-log.ts';
 import { StepLog } from './step-log.ts';
 import { StepRegistrar } from './step-registrar.ts';
@@ -38,6 +37,7 @@ import { UnreceivedEvents } from './unreceived-events.ts';
 import { Callees } from './work/callees.ts';
 import { ServiceUse } from './work/service-use.ts';
 import { StepChildren } from './work/step-children.ts';
+import { type KeyHistory, StepKeys } from './work/step-keys.ts';
 import { StepWork } from './work/step-work.ts';
 
 const REFUSALS = [

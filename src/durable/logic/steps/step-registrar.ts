@@ -9,12 +9,12 @@ import type { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import type { Room } from './room.ts';
-import type { StepKeys } from './step-keys.ts';
 import { keyOf, type StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 import { isOpen } from './step-states.ts';
 import type { StoredAnswer, StoredStep } from './types.ts';
 import type { StepChildren } from './work/step-children.ts';
+import type { StepKeys } from './work/step-keys.ts';
 
 /** Each load runs through all steps, and each snapshot walks them. */
 const STEPS_MAX = 10_000;

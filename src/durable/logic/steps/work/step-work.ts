@@ -6,13 +6,13 @@ import type { Environment } from '../execution.ts';
 import type { StepsHost } from '../host.ts';
 import type { Progress } from '../progress.ts';
 import type { CodeRequest, MessageRequest } from '../requests.ts';
-import type { StepKeys } from '../step-keys.ts';
 import type { StepLog } from '../step-log.ts';
 import { isOpen, isOpenEnded, isRunning } from '../step-states.ts';
 import type { Callees } from './callees.ts';
 import type { StepAttempts } from './step-attempts.ts';
 import type { StepChildren } from './step-children.ts';
 import { codeOf } from './step-code.ts';
+import type { StepKeys } from './step-keys.ts';
 
 /** What a step needs next. */
 type Need =

@@ -1,11 +1,11 @@
-import { hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import type { AnyActorRef } from 'xstate';
-import { idempotencyKey } from '../gated-machine.ts';
-import { labelOf } from './definition.ts';
-import type { StepsHost } from './host.ts';
-import { keyOf, type StepLog } from './step-log.ts';
-import type { OpenStep } from './step-states.ts';
-import type { StepName, StoredStep } from './types.ts';
+import { idempotencyKey } from '../../gated-machine.ts';
+import { labelOf } from '../definition.ts';
+import type { StepsHost } from '../host.ts';
+import { keyOf, type StepLog } from '../step-log.ts';
+import type { OpenStep } from '../step-states.ts';
+import type { StepName, StoredStep } from '../types.ts';
 
 const DIGEST_LENGTH = 16;
 
@@ -107,5 +107,5 @@ export class StepKeys {
 }
 
 function digestOf(identity: string): string {
-  return hash('sha256', identity).slice(0, DIGEST_LENGTH);
+  return createHash('sha256').update(identity).digest('hex').slice(0, DIGEST_LENGTH);
 }
