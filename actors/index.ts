@@ -7,6 +7,7 @@
 
 export type { Envelope, Message, Received } from './core/address.ts';
 export { type Address, addressOf, nodeOf, roleOf } from './core/address.ts';
+export { send, sendEarly, sendLazily } from './core/checked-sends.ts';
 export {
   type DoneEvent,
   type Effect,
@@ -14,9 +15,6 @@ export {
   type PersistedEvent,
   persist,
   persistBehind,
-  send,
-  sendEarly,
-  sendLazily,
   spawn,
   stop,
   warn,

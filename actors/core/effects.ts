@@ -37,37 +37,17 @@ export type Departure = 'durable' | 'lazy' | 'early';
 /** The return type of a named action: one effect, several, or none. */
 export type Effects = Effect | readonly Effect[] | undefined;
 
-/**
- * Returns an effect that sends a message. The message leaves the node only after all writes of the current
- * turn are on disk.
- *
- * @example
- * ```ts
- * // The reply is sent only after the write is durable.
- * const acknowledge = ({ event }: { event: { from: Address } }) => [
- *   persist({ key: ['saved'], value: Uint8Array.of(1) }),
- *   send(event.from, { type: 'saved' }),
- * ];
- * ```
- */
+/** Returns an effect that sends a message once the turn is durable. */
 export function send<M extends Message>(to: Address, message: M): Effect {
   return sendEffect(to, message, 'durable');
 }
 
-/**
- * Returns an effect that sends a non-urgent message. Once the turn is durable, the message joins the next
- * frame to the same node, or is sent alone after `lingerMs`. This saves the receiving node a turn. A message
- * to a local actor is delivered in the next turn, after the current turn has issued its writes and sends.
- */
+/** Like {@link send}, but the message waits for the next frame to its node, or for `lingerMs`. */
 export function sendLazily<M extends Message>(to: Address, message: M): Effect {
   return sendEffect(to, message, 'lazy');
 }
 
-/**
- * Returns an effect that sends a message as soon as the turn's actors have run, without waiting for the disk.
- * Use it only for messages that imply nothing about durable state, and explain why at the call site. Never
- * use it for a promise, a vote, a decision or a commit index.
- */
+/** Sends without waiting for the disk. Explain at the call site why the message implies nothing about durable state. */
 export function sendEarly<M extends Message>(to: Address, message: M): Effect {
   return sendEffect(to, message, 'early');
 }
@@ -77,7 +57,7 @@ export const RECIPIENTS = channel('synod:recipient');
 /** Publishes each write likewise, because a simulated journal accepts more than one on disk. */
 export const WRITES = channel('synod:write');
 
-function sendEffect(to: Address, message: Message, when: 'durable' | 'lazy' | 'early'): Effect {
+export function sendEffect(to: Address, message: Message, when: 'durable' | 'lazy' | 'early'): Effect {
   if (RECIPIENTS.hasSubscribers) RECIPIENTS.publish({ to, message });
   return { effect: 'send', to, message, when };
 }

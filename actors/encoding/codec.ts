@@ -95,10 +95,7 @@ export function unpackFrame(frame: Uint8Array): Envelope[] {
   try {
     decoded = unpack(frame);
   } catch (cause) {
-    throw new BadFrameError(
-      'a frame cannot be decoded, as when a message holds a Map whose keys are objects',
-      { cause },
-    );
+    throw new BadFrameError('a frame cannot be decoded', { cause });
   }
   if (!Array.isArray(decoded)) throw new BadFrameError('a frame is not an array of envelopes');
   return decoded.map(toEnvelope);

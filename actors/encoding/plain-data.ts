@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { isPrototypeOfBuiltIn } from '../support/realms.ts';
 import { describeValue } from '../support/wording.ts';
+import { hasOnlyEnumerableFields } from './instances.ts';
 
 /** The maximum nesting depth of arrays and objects. Deeper and circular data is rejected. */
 export const DEPTH_MAX = 1000;
@@ -63,7 +64,7 @@ export function plainCopy(value: unknown, bytesMax = COPY_BYTES_MAX): unknown {
 
 /**
  * Returns a deep copy of a response. Responses are sent but not stored, so they may also contain dates,
- * 64-bit bigints, and instances of application classes, whose fields are copied.
+ * 64-bit bigints, and instances of application classes, if they have `toJSON` or only enumerable fields.
  * @throws TypeError if the data would change in transit. Other errors are as for {@link plainCopy}.
  */
 export function responseCopy(value: unknown): unknown {
@@ -161,6 +162,10 @@ function copyObject(value: object, depth: number, state: CopyState): unknown {
     if (isAnswer && types.isDate(value)) return new Date(Date.prototype.getTime.call(value));
     if (!isAnswer || !hasOnlyFields(value)) throw new TypeError(`a ${nameOfClass(value)} is not plain data`);
     if ('toJSON' in value && typeof value.toJSON === 'function') return copyOf(value.toJSON(), depth, state);
+    if (!hasOnlyEnumerableFields(value))
+      throw new TypeError(
+        `a ${nameOfClass(value)} has getters or private state, and no toJSON, so it is not plain data`,
+      );
   }
   const copy: Record<string, unknown> = {};
   for (const [key, item] of Object.entries(value)) {

@@ -1,16 +1,13 @@
-import { channel } from 'node:diagnostics_channel';
 import { BadOptionError } from '../support/errors.ts';
 import { pack, unpack } from './codec.ts';
-
-/** Publishes each value while the caller's code is on the stack, so that a simulation can locate data that is not plain. */
-export const ENCODED = channel('synod:encode');
+import { checkNoCollections } from './collections.ts';
 
 /**
  * Encodes plain data as the value of a journal record, in the same format as messages (MessagePack).
- * @throws BadOptionError if the value cannot be encoded.
+ * @throws BadOptionError if the value cannot be encoded, or contains a `Set` or a `Map`.
  */
 export function encode(value: unknown): Uint8Array {
-  if (ENCODED.hasSubscribers) ENCODED.publish(value);
+  checkNoCollections('record', value);
   try {
     return pack(value);
   } catch {

@@ -9,6 +9,7 @@ import type {
   NodeResponses,
 } from '../../../actors/core/inspection/views.ts';
 import { packFrames } from '../../../actors/encoding/codec.ts';
+import { checkNoCollections } from '../../../actors/encoding/collections.ts';
 import { BadOptionError, NoSuchNodeError } from '../../../actors/support/errors.ts';
 import {
   checkOption,
@@ -171,6 +172,7 @@ export class ProgramCluster extends NodeGroup {
     return this.calls.run('sending a request', async () => {
       checkOption(ADDRESS, to, 'to');
       checkOption(MESSAGE, message, 'message');
+      checkNoCollections('message', message);
       checkOptions(REQUEST_OPTIONS, options);
       const name = `${this.#requestPrefix}-${this.#requests++}`;
       // The gateway encodes messages later, where an error could not reach the caller.

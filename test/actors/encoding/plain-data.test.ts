@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
-import { estimateBytes, plainCopy } from '../../../actors/encoding/plain-data.ts';
+import { estimateBytes, plainCopy, responseCopy } from '../../../actors/encoding/plain-data.ts';
 import { compareKeys } from '../../../actors/storage/cache/key-order.ts';
 import {
   packable,
@@ -121,5 +121,19 @@ describe('compareKeys', () => {
       }),
       { numRuns: 1000 },
     );
+  });
+});
+
+describe('responseCopy', () => {
+  it('rejects an instance whose private state would be lost, unless it has toJSON', () => {
+    class Money {
+      readonly currency = 'EUR';
+      readonly #cents = 900;
+      toCents(): number {
+        return this.#cents;
+      }
+    }
+    expect(() => responseCopy([new Money()])).to.throw('a Money has getters or private state');
+    expect(responseCopy(Object.assign(new Money(), { toJSON: () => 900 }))).to.equal(900);
   });
 });

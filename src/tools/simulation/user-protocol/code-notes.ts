@@ -1,14 +1,9 @@
-import { types } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
-import { RECIPIENTS, WRITES } from '../../../../actors/core/effects.ts';
+import { WRITES } from '../../../../actors/core/effects.ts';
 import { missingActionsOf, ROLES } from '../../../../actors/core/role-support.ts';
 import { KEY_BYTES_MAX, keyBytes, keyBytesMax } from '../../../../actors/encoding/key-bytes.ts';
 import { RECORD_BYTES_MAX } from '../../../../actors/encoding/packed-writes.ts';
-import { ENCODED } from '../../../../actors/encoding/record-values.ts';
-import { isObject } from '../../../../actors/support/realms.ts';
 import { located, userLocationOf } from './mistakes.ts';
-
-const USE_PLAIN_DATA = 'Convert it yourself, as with [...items]';
 
 /** User code may pass anything. */
 interface Write {
@@ -31,8 +26,6 @@ export class CodeNotes {
     const listeners = [
       [ROLES, this.#noteRole],
       [WRITES, this.#noteWrite],
-      [ENCODED, this.#noteEncoded],
-      [RECIPIENTS, this.#noteSent],
     ] as const;
     for (const [channel, listener] of listeners) channel.subscribe(listener);
     return {
@@ -57,32 +50,9 @@ export class CodeNotes {
     if (problem !== undefined) this.#noteHere(problem);
   };
 
-  readonly #noteEncoded = (value: unknown): void => {
-    const change = changeIn(value);
-    if (change !== undefined) this.#noteHere(`a record holds ${change} after a restart. ${USE_PLAIN_DATA}`);
-  };
-
-  readonly #noteSent = (sent: unknown): void => {
-    const change = changeIn((sent as { readonly message: unknown }).message);
-    if (change !== undefined) this.#noteHere(`a message holds ${change} on another node. ${USE_PLAIN_DATA}`);
-  };
-
   #noteHere(problem: string): void {
     if (!this.#notes.has(problem)) this.#notes.set(problem, located(userLocationOf(new Error()), problem));
   }
-}
-
-/** Describes the first collection in a value that encoding would turn into another type. */
-function changeIn(value: unknown): string | undefined {
-  // A set visits the items that are added during its iteration, and each only once.
-  const parts = new Set([value]);
-  for (const part of parts) {
-    if (types.isSet(part)) return 'a Set, which is an array';
-    if (types.isMap(part)) return 'a Map, which is an object with string keys';
-    if (!isObject(part) || ArrayBuffer.isView(part) || 'toJSON' in part) continue;
-    for (const item of Object.values(part)) if (typeof item === 'object') parts.add(item);
-  }
-  return undefined;
 }
 
 function problemOf({ key, value }: Write): string | undefined {

@@ -21,7 +21,7 @@ export const program: LoadProgram = ({ nodes, journal }) => {
         ],
       },
       block: { actions: () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0) },
-      garble: { actions: () => send('1/peer', { type: 'hello', map: new Map([[{}, 1]]) }) },
+      garble: { actions: () => send('1/peer', { type: 'xstate.stop' }) },
       leave: '.gone',
       nodes: { actions: ({ event }) => send(event.from, { type: 'nodes', nodes }) },
     },

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { encode, persist, send } from 'synod/runtime';
+import { encode, persist, send, sendEarly, sendLazily } from 'synod/runtime';
 import { type DefinedProtocol, experiment } from 'synod/simulation';
 import { outcomeOf } from '../../../../../src/tools/simulation/record.ts';
 import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
@@ -30,16 +30,6 @@ describe('a mistake that fails no run', () => {
     ['an action without an implementation', doing('savv'), /"savv" of peer does nothing/],
     ['a long key', storing(['k'.repeat(1977)]), /notes\.test.*over 1978 bytes/],
     ['an undefined part of a key', storing(['log', undefined]), /notes\.test.*neither a string/],
-    [
-      'a Set in a record',
-      doing(() => persist({ key: ['votes'], value: encode({ rounds: [new Set([1])] }) })),
-      /notes\.test.*a record holds a Set/,
-    ],
-    [
-      'a Map in a message',
-      doing(() => send('1/peer', { type: 'hello', clock: new Map([[0, 1]]) })),
-      /notes\.test.*a message holds a Map/,
-    ],
   ] as const)
     it(`gets a note from both tools if it is ${mistake}`, async () => {
       expect(await notesOf(protocol)).to.match(note);
@@ -59,6 +49,19 @@ describe('a mistake that fails no run', () => {
   it('is not suspected in correct code', async () => {
     for (const protocol of [storing(['k'.repeat(1976)]), reading((end) => end('ok', { value: null }))])
       expect(await notesOf(protocol)).to.equal(undefined);
+  });
+});
+
+describe('a collection that encoding would change', () => {
+  it('is rejected in a record', () => {
+    expect(() => encode({ rounds: [new Set([1])] })).to.throw('a record contains a Set');
+  });
+
+  it('is rejected in a message, whichever effect sends it', () => {
+    for (const effect of [send, sendLazily, sendEarly])
+      expect(() => effect('1/peer', { type: 'hello', clock: new Map([[0, 1]]) })).to.throw(
+        'a message contains a Map',
+      );
   });
 });
 
