@@ -24,7 +24,6 @@ const {
 const logger = pino({ mixin: () => currentActor() ?? {} });
 const options = {
   machines: new URL('./machines.ts', import.meta.url),
-  strictData: true,
   emitted: { eventsMax: 10_000 },
   config: { baseURL: MODEL_URL, apiKey: MODEL_KEY, model: MODEL },
   services: { shop: createShop((order) => logger.info({ order }, 'refunded')) },

@@ -109,7 +109,6 @@ async function stop(): Promise<void> {
 function openSystem() {
   const options = {
     machines: new URL('./machines.ts', import.meta.url),
-    strictData: true,
     config: { paymentsUrl: provider.url, paymentsToken: PAYMENTS_TOKEN },
     ...(METRICS && { listenMetrics: METRICS }),
   };

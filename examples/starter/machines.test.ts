@@ -17,7 +17,7 @@ const shop: Shop = {
 /** Returns the options for one run, which starts with an empty ledger. */
 function options() {
   ledger.clear();
-  return { machines, strictData: true, provide: { fulfil: { services: shop } } };
+  return { machines, provide: { fulfil: { services: shop } } };
 }
 
 const BOOK = { id: 'o-1', input: { item: 'book' } };

@@ -7,7 +7,6 @@ const { DATABASE_URL, HOST = '127.0.0.1', PORT = '3000' } = process.env;
 
 const options = {
   machines: new URL('./machines.ts', import.meta.url),
-  strictData: true,
   onAttemptFailed: console.warn,
 };
 const system =

@@ -76,11 +76,8 @@ export interface RetentionSettings {
 /** The settings that also apply to a process that only calls actors. */
 export interface CallerSettings {
   /**
-   * Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false.
-   *
-   * Synod emits the warning `SYNOD_DATA_LOSS` once for each path. If a context or an event has the same
-   * problem at many paths, Synod reports up to ten new paths each time it stores that value, and stops after
-   * 100 paths.
+   * Whether a value that cannot be stored unchanged is the error `SYNOD_DATA_LOSS`. Defaults to true. With false,
+   * Synod silently stores a plain copy, which lacks functions and private fields.
    */
   readonly strictData?: boolean;
 }
@@ -248,7 +245,7 @@ export function checkPerProcess(
 }
 
 /** Returns the settings of a caller with defaults applied. Unrelated options are dropped. */
-export function callerSettings({ strictData = false }: CallerSettings): Required<CallerSettings> {
+export function callerSettings({ strictData = true }: CallerSettings): Required<CallerSettings> {
   return { strictData };
 }
 

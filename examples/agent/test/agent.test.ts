@@ -25,7 +25,6 @@ function options(model: Model = scriptedModel(null)) {
     machines: { answer, conversation, queues, attributes, provide },
     config,
     services: { shop },
-    strictData: true,
     emitted: { eventsMax: 1000 },
   };
 }

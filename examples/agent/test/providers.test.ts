@@ -47,7 +47,6 @@ async function converse(responses: Response[], shop: object = {}, create?: typeo
       conversation,
       provide: () => ({ answer: { services: { model, shop } } }),
     },
-    strictData: true,
     onAttemptFailed: (_, error) => reports.push(error),
   });
   const actor = await system.start('conversation', { id: 'acme.1', input: { tenant: 'acme' } });
@@ -165,7 +164,7 @@ test('a replay sees the same metadata', async () => {
     seen.push([response.id, providerMetadata, response, await streamText(options).response]);
     await steps.sleep('pause', 2000);
   });
-  await using system = await createTestSystem({ machines: { summary }, strictData: true });
+  await using system = await createTestSystem({ machines: { summary } });
   const actor = await system.start('summary', { id: 's-1' });
   await system.advance(1000);
   await system.crash();

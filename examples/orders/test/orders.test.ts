@@ -19,7 +19,6 @@ function options() {
   payments = new FakePayments();
   return {
     machines,
-    strictData: true,
     provide: { order: { actors: paymentActors(payments) }, delivery: { services: payments } },
   };
 }
@@ -107,8 +106,8 @@ test('a cancellation that crosses the payment leaves either a charge or the book
 });
 
 test('orders of version 1 continue in version 2', async () => {
-  const { strictData, ...code } = options();
-  await using previous = await createTestSystem({ machines: version1, strictData });
+  const code = options();
+  await using previous = await createTestSystem({ machines: version1 });
   await (await previous.start('order', { id: 'delivered' })).send({ type: 'deliver' });
   await previous.advance(10 * DAY_MS);
   await previous.start('order', { id: 'open' });

@@ -6,7 +6,6 @@ import { nextTurn } from '../../../actors/platform/real-time.ts';
 import { messageOf, type PackedError, packError } from '../../../actors/platform/thread-errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { serviceProxy } from '../../durable/executor/caller/service-proxy.ts';
-import { checkExports } from '../../durable/executor/definitions/check-exports.ts';
 import { type UserCode, userCodeOf } from '../../durable/executor/module/machines-module.ts';
 import { type ProvidedCode, provideCode } from '../../durable/executor/module/provide-code.ts';
 import { UnhandledRejectionError } from '../../durable/logic/errors.ts';
@@ -54,7 +53,7 @@ export async function open({ url, config, provides, nowMs }: OpenTask): Promise<
   globalThis.console = new Console(process.stderr);
   try {
     for (const [application, exported] of applicationsOf(await importModule(url))) {
-      checkExports(exported).forEach(warn);
+      exported.queues.warnings.forEach(warn);
       const code = { ...exported, services: serviceProxy([], rejectCall) };
       provided.push(await (provides ? provideCode(code, config) : withoutServices(code)));
       checkers.set(application, new ActorChecker(provided.at(-1)!.code, nowMs, warn));

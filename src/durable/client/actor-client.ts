@@ -15,7 +15,6 @@ import { fromStored } from '../data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../data/user-data.ts';
 import { BadSchemasError, type SchemaTable } from '../executor/module/schemas.ts';
 import { parse } from '../executor/module/validation.ts';
-import { DataLossError } from '../logic/errors.ts';
 import type { Outgoing } from '../logic/remote-actor.ts';
 import { checkNotStopEvent, withOrigin } from '../logic/responses.ts';
 import { describeThrown } from '../logic/thrown.ts';
@@ -119,7 +118,7 @@ export class ActorClient implements Outgoing {
     this.settings = callerSettings(options.settings ?? {});
     this.#writeInTransaction = options.writeInTransaction;
     this.warn = warn;
-    this.data = new UserData({ codecs, settings: this.settings, outgoing: this, warn });
+    this.data = new UserData({ codecs, settings: this.settings, outgoing: this });
     this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? failureWarner());
     this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
     this.connections = nodes.map(
@@ -154,7 +153,7 @@ export class ActorClient implements Outgoing {
    * @throws InvalidDataError if the schemas reject the value.
    * @throws BadOptionError if the value cannot be packed, or is the event `xstate.stop`.
    * @throws RecordTooLargeError if the packed value exceeds the size limit.
-   * @throws DataLossError if `strictData` is set and the value cannot be stored unchanged.
+   * @throws DataLossError if the value cannot be stored unchanged.
    */
   pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
     const schemas = this.schemas.get(key[0]);
@@ -166,7 +165,7 @@ export class ActorClient implements Outgoing {
     try {
       return this.data.pack(key, value, what === 'event' ? EVENT : INPUT);
     } catch (error) {
-      if (isSynodError(error) && (this.settings.strictData || !(error instanceof DataLossError))) throw error;
+      if (isSynodError(error)) throw error;
       throw new BadOptionError(what, value, '', describeThrown(error));
     }
   }

@@ -9,7 +9,7 @@ import { UserData } from './user-data.ts';
 function ignore(): void {}
 
 /** Omits the user's codecs, which must not run on a node's thread. */
-const data = new UserData({ codecs: undefined, outgoing: { sent: ignore }, warn: ignore });
+const data = new UserData({ codecs: undefined, outgoing: { sent: ignore } });
 
 /** Decodes the event that an operation delivers, and returns its type. Never throws. */
 export function eventTypeOf(operation: MachineOperation | undefined): string {

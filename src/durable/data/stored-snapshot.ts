@@ -64,6 +64,13 @@ export function snapshotPath([first, ...rest]: DataLoss['path']): DataLoss['path
     : [first!, ...rest];
 }
 
+/** Returns whether a path in the stored data leads into the output or the error of the actor or of a descendant. */
+export function isInEnding(path: DataLoss['path']): boolean {
+  let index = 1;
+  while (path[index] === 'children') index += 3;
+  return path[index - 1] === 'snapshot' && (path[index] === 'output' || path[index] === 'error');
+}
+
 function isChildWrapper(path: DataLoss['path'], part: string | number, index: number): boolean {
   return part === 'snapshot' && path[index - 2] === 'children';
 }

@@ -23,34 +23,26 @@ export const DATA_BYTES_MAX = 15 * 1024 * 1024;
 /** The size limit for a packed error, which is stored in the same record as its actor's snapshot. */
 const ERROR_BYTES_MAX = 512 * 1024;
 const STACK_CHARACTERS_MAX = 10_000;
-/** Limit the warnings about one kind of loss in one value, and in all values of its kind, because paths may contain ids. */
-const WARNINGS_MAX = { value: 10, kind: 100 };
-/** Beyond this many kinds, warnings may be repeated. */
-const KINDS_MAX = 10_000;
 
 type Path = DataLoss['path'];
-type Warn = (path: Path, loss: Pick<DataLoss, 'what' | 'becomes'>) => void;
 
 interface UserDataOptions {
   readonly codecs: CodecSource | undefined;
-  /** Absent where the data belongs to no running system. */
+  /** Absent where the data belongs to no running system, and is not checked. */
   readonly settings?: CallerSettings;
   /** Delivers the events that are sent through references in unpacked data. */
   readonly outgoing: Outgoing;
-  readonly warn: (warning: DataLossError) => void;
 }
 
 export interface PackOptions {
   /** Converts a path in the packed value to the path that the user would recognize. */
   readonly pathOf: (path: Path) => Path;
-  /**
-   * Whether to warn instead of throwing for values that format 4 rejected. Used for data that
-   * was never stored in that format.
-   */
+  /** Returns whether a path in the packed value belongs to a result, in which an instance may become plain data. */
+  readonly isResult?: (path: Path) => boolean;
+  /** Whether `strictData: false` also accepts the values that format 4 rejected. For data that was never stored in that format. */
   readonly isTolerant?: boolean;
   readonly bytesMax?: number;
-  /** A further sentence for each warning. */
-  readonly advice?: string | undefined;
+  /** Called for each change that is accepted. */
   readonly onLoss?: (loss: DataLoss) => void;
   /** Makes the result a patch for the previous value of this writer, if that is smaller. */
   readonly patches?: PatchWriter | undefined;
@@ -58,31 +50,33 @@ export interface PackOptions {
 
 export const EVENT: PackOptions = { pathOf: (path) => ['event', ...path] };
 
-/** Packs and unpacks user values, and reports any that cannot be stored unchanged. */
+/** Packs and unpacks user values, and rejects any that cannot be stored unchanged. */
 export class UserData {
   readonly #options: UserDataOptions;
   readonly #codec: DataCodec;
-  /** The paths that have been reported, by the machine, the kind of value and the kind of loss. */
-  readonly #warned = new Map<string, Set<string>>();
 
   constructor(options: UserDataOptions) {
     this.#options = options;
     this.#codec = new DataCodec(options.codecs);
   }
 
+  /** The setting `strictData`. */
+  get isStrict(): boolean {
+    return this.#options.settings?.strictData === true;
+  }
+
   /**
-   * Packs a value on behalf of an actor, and reports any data loss.
-   * @throws DataLossError if a part of the value cannot be stored, or with `strictData` if a part would
-   * change.
+   * Packs a value on behalf of an actor.
+   * @throws DataLossError if a part of the value would change, unless that part belongs to an error, or is an
+   * instance in a result that loses only its methods.
    * @throws RecordTooLargeError if the packed value exceeds `bytesMax`.
    * @throws Error if a getter or a codec throws. The original error is the `cause`.
    */
   pack(actor: ActorKey, value: unknown, options: PackOptions): Uint8Array {
     const { bytesMax = DATA_BYTES_MAX, patches } = options;
-    let warn: Warn | undefined;
     const onLoss = (loss: DataLoss): void => {
-      warn ??= this.#warnerFor(actor, options.advice);
-      this.#report(actor, loss, options, warn);
+      if (!this.#accepts(loss, options)) throw errorOfLoss(actor, options.pathOf(loss.path), loss);
+      options.onLoss?.(loss);
     };
     let bytes: Uint8Array;
     try {
@@ -117,12 +111,9 @@ export class UserData {
     return this.#codec.pack(Object.assign(new Error(describeThrown(thrown)), stack && { stack }));
   }
 
-  /** Returns a copy of as much of a thrown value as fits, and warns about the rest. Never throws. */
-  copyThrown(actor: ActorKey, thrown: unknown, subject: string, bytesMax: number): unknown {
-    const warn = this.#warnerFor(actor);
-    return withOutgoing(this.#options.outgoing, () =>
-      salvage(thrown, this.#codec, bytesMax, (loss) => warn([subject, ...loss.path], loss)),
-    );
+  /** Returns a copy of as much of a thrown value as fits. Never throws. */
+  copyThrown(thrown: unknown, bytesMax: number): unknown {
+    return withOutgoing(this.#options.outgoing, () => salvage(thrown, this.#codec, bytesMax));
   }
 
   /**
@@ -151,35 +142,14 @@ export class UserData {
     return withOutgoing(this.#options.outgoing, () => endEventOf(operation, data));
   }
 
-  #report(actor: ActorKey, loss: DataLoss, { pathOf, isTolerant, onLoss }: PackOptions, warn: Warn): void {
-    const path = pathOf(loss.path);
-    if (this.#options.settings?.strictData || !(loss.wasAccepted || isTolerant))
-      throw new DataLossError(ownerOf(actor), formatPath(path), `is ${loss.what}, which cannot be stored`);
-    onLoss?.(loss);
-    warn(path, loss);
-  }
-
-  /** Returns the function that reports the losses of one value. */
-  #warnerFor(actor: ActorKey, advice?: string): Warn {
-    const counts = new Map<string, number>();
-    return (path, { what, becomes }) => {
-      const kind = `${actor[0]} ${path[0]} ${what}`;
-      const paths = this.#warned.get(kind) ?? new Set<string>();
-      const count = (counts.get(kind) ?? 0) + 1;
-      if (paths.size >= WARNINGS_MAX.kind || count > WARNINGS_MAX.value) return;
-      const withoutIndexes = path.filter((part) => typeof part === 'string').join('.');
-      if (paths.has(withoutIndexes)) return;
-      if (this.#warned.size >= KINDS_MAX) this.#warned.clear();
-      this.#warned.set(kind, paths.add(withoutIndexes));
-      counts.set(kind, count);
-      const isLast = count === WARNINGS_MAX.value || paths.size === WARNINGS_MAX.kind;
-      const further = isLast ? ` (further such parts of ${path[0]} are not reported)` : '';
-      const problem = `is ${what}, which comes back as ${becomes}${further}${advice ? `. ${advice}` : ''}`;
-      this.#options.warn(new DataLossError(ownerOf(actor), formatPath(path), problem));
-    };
+  #accepts({ lacks, path, wasAccepted }: DataLoss, { isResult, isTolerant = false }: PackOptions): boolean {
+    if (lacks === 'errorDetail') return true;
+    if (!this.isStrict) return wasAccepted || isTolerant;
+    return lacks === 'methods' && isResult?.(path) === true;
   }
 }
 
-function ownerOf([machine, id]: ActorKey): string {
-  return `${machine} '${id}'`;
+/** @param path The location of the loss, as the user would write it. */
+export function errorOfLoss([machine, id]: ActorKey, path: Path, { what }: DataLoss): DataLossError {
+  return new DataLossError(`${machine} '${id}'`, formatPath(path), `is ${what}, which cannot be stored`);
 }

@@ -21,7 +21,6 @@ import { lacksQueue } from './activation/stored-queues.ts';
 import { storedTermsOf } from './activation/stored-terms.ts';
 import type { BackgroundTurns } from './background-turns.ts';
 import type { CallerLink } from './caller/caller-link.ts';
-import { checkExports } from './definitions/check-exports.ts';
 import { BorrowedJobs } from './handover/borrowed-jobs.ts';
 import { ExecutorDrain } from './handover/executor-drain.ts';
 import type { Interception } from './instance/interception.ts';
@@ -378,7 +377,7 @@ export class Executor implements WorkerProgram {
     // The executor serves a new leader, so the last drain was not for its own host.
     this.#drain.hasCleanups = false;
     const { code, attributes, versions } = this.#deployed;
-    for (const warning of checkExports(code)) this.#outbox.warn(warning);
+    for (const warning of code.queues.warnings) this.#outbox.warn(warning);
     if (this.#settings.isDurable) attributes.restart();
     this.#outbox.report({
       kind: 'machines',

@@ -196,7 +196,7 @@ export class UnhandledRejectionError extends SynodError {
   }
 }
 
-/** A value cannot be stored unchanged. Depending on `strictData`, this is a warning or an error. */
+/** A value cannot be stored unchanged. */
 export class DataLossError extends SynodError {
   constructor(owner: string, path: string, problem: string) {
     super(
@@ -204,6 +204,11 @@ export class DataLossError extends SynodError {
       `${owner}: ${path} ${problem}. Use plain data, or export a codec for the class (docs/actors/machines.md#codecs)`,
     );
   }
+}
+
+/** Compares the code, because a TypeScript loader can give the user's machines a separate copy of the class. */
+export function isDataLoss(error: unknown): error is DataLossError {
+  return isSynodError(error) && error.code === 'SYNOD_DATA_LOSS';
 }
 
 /** Stored data cannot be decoded, because a required codec is missing or threw. */

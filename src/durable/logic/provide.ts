@@ -87,9 +87,8 @@ export type Provided<Machines> = {
  * `provide` from the machines module. It runs once on each executor thread, before any actor does, and never
  * on the calling thread.
  *
- * A child that is a copy from XState's `machine.provide` does not get these implementations, and causes the
- * warning `SYNOD_NOT_PROVIDED`. If a machine invokes the copy or names it in `setup`, Synod warns when the system
- * starts. Otherwise, Synod warns when the child is created.
+ * A child that is a copy from XState's `machine.provide` gets these implementations too, except for those that the
+ * copy has replaced itself.
  *
  * @param config A copy of the `config` option of `createActorSystem`.
  *

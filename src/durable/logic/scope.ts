@@ -22,6 +22,8 @@ export interface Scope {
   readonly owner?: object;
   /** Set in an attempt, which fails if it ends without having noticed one of them. */
   readonly refusals?: Refusal[];
+  /** Set in an attempt or a promise. Fails the actor, unseen by `catch` and `onError`. Returns false if it is too late. */
+  readonly failActor?: (error: Error) => boolean;
 }
 
 /** Describes calls of services that were withdrawn together. */

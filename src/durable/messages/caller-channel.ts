@@ -57,6 +57,8 @@ export type ToCaller =
 export interface ServiceResult {
   readonly number: number;
   readonly isError: boolean;
+  /** Set if the method has succeeded, and the error says that its result needs a codec. */
+  readonly isUnstorable?: boolean;
   readonly data: Uint8Array;
 }
 

@@ -4,6 +4,7 @@ import { inTrace } from '../../support/tracing/open-telemetry.ts';
 import type { ServiceData } from '../executor/caller/service-data.ts';
 import { isLive } from '../executor/caller/service-losses.ts';
 import { describeType } from '../executor/module/config.ts';
+import { isDataLoss } from '../logic/errors.ts';
 import { resolveIn, type Scope, scope } from '../logic/scope.ts';
 import { BadServiceCallError } from '../logic/services.ts';
 import { isCausedBy } from '../logic/thrown.ts';
@@ -50,8 +51,8 @@ export class ServiceCalls {
       controllers: reasons.map(() => new AbortController()),
     };
     const signals = call.controllers.map(({ signal }) => signal);
-    const end = (isError: boolean, data: Uint8Array): void => {
-      if (this.#running.delete(number)) this.#post({ number, isError, data });
+    const end = (isError: boolean, data: Uint8Array, isUnstorable = false): void => {
+      if (this.#running.delete(number)) this.#post({ number, isError, data, isUnstorable });
     };
     this.#running.set(number, call);
     for (const [index, reason] of reasons.entries())
@@ -59,12 +60,14 @@ export class ServiceCalls {
     // The opening waits for the calls of `provide`, which belong to no actor.
     if (key !== undefined && this.#system.opened !== undefined) await this.#system.opened;
     if (!this.#running.has(number)) return;
+    let hasReturned = false;
     try {
       const values = this.#data.unpack(path, data, signals) as unknown[];
       const output = await inTrace(trace, () => resolveIn(call.caller, () => this.#call(path, values)));
+      hasReturned = true;
       end(false, this.#data.pack(key, path, output));
     } catch (error) {
-      call.release = () => end(true, this.#data.packThrown(error));
+      call.release = () => end(true, this.#data.packThrown(error), hasReturned && isDataLoss(error));
       // Closing must not use up an attempt, so this one remains unfinished, and runs again at the next start.
       const isInterrupted = this.#system.isClosing() && INTERRUPTIONS.some((code) => isCausedBy(error, code));
       if (!isInterrupted || signals.some(({ aborted }) => aborted)) call.release();

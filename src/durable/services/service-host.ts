@@ -64,7 +64,7 @@ export class ServiceHost {
     post: (message: FromCaller) => void,
     system: SystemState = { opened: undefined, isClosing: () => false },
   ): Connection {
-    const data = new ServiceData({ codecs, settings: this.#options, warn: this.warn });
+    const data = new ServiceData({ codecs, settings: this.#options });
     const calls = new ServiceCalls(this.#options.services ?? {}, system, data, post);
     return {
       receive: (message) => {

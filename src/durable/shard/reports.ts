@@ -1,9 +1,10 @@
 import { CANCEL } from '../../../actors/xstate/machines.ts';
 import { ALWAYS_DUE, revisionOf } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
-import { isCancel } from '../data/event-type.ts';
+import { eventOfOperation, isCancel } from '../data/event-type.ts';
 import { summaryOfStored } from '../data/stored-snapshot.ts';
 import { UncaughtError } from '../logic/errors.ts';
+import { isFatal } from '../logic/retry/attempt.ts';
 import { machineOf } from '../messages/addresses.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import type { PauseReport, Report, State, StateReport } from '../messages/executor-messages.ts';
@@ -186,8 +187,11 @@ export class Reports {
       record.reservations = report.reservations.length > 0 ? report.reservations : undefined;
     if (record.caller !== undefined) record.ignoresCancel = report.ignoresCancel === true;
     const input = report.exhausted ?? report.timer;
+    const head = report.kind === 'threw' ? actor.mailbox.at(0)?.operation : undefined;
+    // A restart would only repeat the effect whose result cannot be stored.
+    const kind = head?.kind === 'outcome' && isFatal(eventOfOperation(head)) ? 'poisonedEntry' : report.kind;
     this.#options.supervisor.fail(actor, new Uint8Array(report.error), {
-      kind: report.exhausted === undefined ? report.kind : 'exhausted',
+      kind: report.exhausted === undefined ? kind : 'exhausted',
       input: input && detached(input),
     });
   }

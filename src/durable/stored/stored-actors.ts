@@ -106,7 +106,7 @@ export async function openStoredActors(
               }),
           );
         if (shards.length === 0) throw notAnActorFolder(folder);
-        const data = new UserData({ codecs: undefined, outgoing: { sent() {} }, warn() {} });
+        const data = new UserData({ codecs: undefined, outgoing: { sent() {} } });
         return new ActorReader({ shards, data, machines: {}, warn });
       },
       [Symbol.asyncDispose]: () => copy[Symbol.asyncDispose](),

@@ -56,7 +56,7 @@ export function isEffect({ kind }: { readonly kind: string }): boolean {
 
 /** Observes what the actors of a test system do, through XState's inspection API. */
 export class Activity {
-  readonly fakes: FakeUse = new FakeUse();
+  readonly #fakes = new FakeUse();
   readonly #listener: (deed: Deed) => void;
   /** The promises, callbacks and observables that were started, and the latest execution of each. */
   readonly #children = new Map<AnyActorRef, RunningChild>();
@@ -101,7 +101,7 @@ export class Activity {
   }
 
   #noteInvocation(actor: string, child: AnyActorRef): void {
-    this.fakes.noteInvocation(child);
+    this.#fakes.noteInvocation(child);
     const inputs = [child.id, child.getSnapshot().input];
     const origin = { actor, name: nameOf(child) };
     const running = { ...origin, task: beginTask(origin) };

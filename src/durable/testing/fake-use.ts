@@ -3,43 +3,49 @@ import { SynodError } from '../../../actors/support/errors.ts';
 import { nearestName } from '../../../actors/support/wording.ts';
 import { logicOf, parentOf } from '../../../actors/xstate/actors.ts';
 import { stepOf } from '../executor/definitions/logic-kinds.ts';
-import { functionOf } from '../logic/steps/definition.ts';
+import { functionOf, type StepsDefinition } from '../logic/steps/definition.ts';
 
 class FakeUnusedError extends SynodError {
   constructor(fake: string, step: string) {
     super(
       'SYNOD_FAKE_UNUSED',
-      `the fake for the step '${fake}' was never used, while the step '${step}' of the same function ran its real code. If the fake is meant for that step, correct its name in \`provide\``,
+      `the step '${step}' was not run, because it has no fake, and the unused fake '${fake}' has a similar name. Correct that name in \`provide\`. If '${fake}' is another step, provide a fake for '${step}' too`,
     );
   }
 }
 
-function similarName(name: string, known: readonly string[]): string | undefined {
+function isSimilar(fake: string, step: string): boolean {
+  // Numbered steps, such as `step1` and `step2`, are no misspellings of each other.
+  const withoutNumbers = (text: string): string => text.replaceAll(/\d+/g, '0');
+  if (withoutNumbers(fake) === withoutNumbers(step)) return false;
   // In a short name, two swapped letters are too large a distance.
   const lettersOf = (text: string): string => [...text].sort().join('');
-  return nearestName(name, known) ?? known.find((other) => lettersOf(other) === lettersOf(name));
+  return nearestName(fake, [step]) !== undefined || lettersOf(fake) === lettersOf(step);
+}
+
+/** Returns whether the source of a function passes a name as the first of several arguments, as `step` takes it. */
+function namesStep({ run }: StepsDefinition, name: string): boolean {
+  return new RegExp(`\\(\\s*(['"\`])${RegExp.escape(name)}\\1\\s*,`).test(String(run));
 }
 
 /** Finds misspelled fakes. `provide` cannot reject those of a function whose steps are known only once they run. */
 export class FakeUse {
-  /** The names of steps, by the identity of their function. */
-  readonly #functions = new Map<object, Record<'fakes' | 'faked' | 'real', Set<string>>>();
+  /** The names of the steps that have started, by the identity of their function. */
+  readonly #started = new Map<object, Set<string>>();
 
+  /** Fails the actor if a step is about to run its real code, although a fake seems to be meant for it. */
   noteInvocation(child: AnyActorRef): void {
-    const name = stepOf(child)?.name;
-    if (name === undefined) return;
-    const { identity, steps = {} } = functionOf(logicOf(parentOf(child)!))!;
-    const names = this.#functions.get(identity) ?? { fakes: new Set(), faked: new Set(), real: new Set() };
-    this.#functions.set(identity, names);
-    for (const fake of Object.keys(steps)) names.fakes.add(fake);
-    names[Object.hasOwn(steps, name) ? 'faked' : 'real'].add(name);
-  }
-
-  *warnings(): Generator<Error> {
-    for (const { fakes, faked, real } of this.#functions.values())
-      for (const fake of fakes) {
-        const similar = faked.has(fake) || real.has(fake) ? undefined : similarName(fake, [...real]);
-        if (similar !== undefined) yield new FakeUnusedError(fake, similar);
-      }
+    const step = stepOf(child);
+    if (step?.name === undefined) return;
+    const { name } = step;
+    const definition = functionOf(logicOf(parentOf(child)!))!;
+    const { identity, steps = {} } = definition;
+    const started = this.#started.get(identity) ?? new Set();
+    this.#started.set(identity, started.add(name));
+    if (Object.hasOwn(steps, name)) return;
+    const misspelled = Object.keys(steps).find(
+      (fake) => !started.has(fake) && isSimilar(fake, name) && !namesStep(definition, fake),
+    );
+    if (misspelled !== undefined) step.failActor(new FakeUnusedError(misspelled, name));
   }
 }

@@ -339,8 +339,6 @@ export class TestWorld {
       // A driver that has failed no longer runs the host, which a cluster needs in order to close its sessions.
       await this.#driver.call(closed, 'restart').catch(() => this.host[Symbol.asyncDispose]());
       await this.#executors.closed();
-      for (const warning of this.#activity.fakes.warnings())
-        warningCallback(this.#options.onWarning)(warning);
       while (this.#realWork.isBusy(hasLeftovers)) await this.#realWork.poll();
     } finally {
       this.#closeScope?.();

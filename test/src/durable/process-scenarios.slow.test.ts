@@ -45,6 +45,6 @@ describe('an actor system in its own process', () => {
     expect(stderr).to.include('the ledger is locked');
     expect(stderr).to.match(/acceptance-machines\.[jt]s:\d+/);
     expect(stderr).to.include('insufficient funds').and.not.include('[object Object]');
-    expect(stderr).to.match(/SYNOD_DATA_LOSS.*context\.values\.distance/);
+    expect(stderr).to.match(/SYNOD_ACTOR_FAILED.*context\.values\.distance/);
   });
 });

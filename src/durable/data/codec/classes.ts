@@ -29,3 +29,28 @@ export function isTemplate(value: object): value is TemplateStringsArray {
   const raw = Object.getOwnPropertyDescriptor(value, 'raw');
   return raw?.enumerable === false && Array.isArray(raw.value);
 }
+
+/** Returns the inherited getters whose value is a string, a number or a boolean, such as the `status` of a response. */
+export function dataGettersOf(source: object): string[] {
+  const keys: string[] = [];
+  for (let owner = Object.getPrototypeOf(source); owner !== null; owner = Object.getPrototypeOf(owner))
+    for (const [key, { get }] of Object.entries(Object.getOwnPropertyDescriptors(owner))) {
+      try {
+        if (['string', 'number', 'boolean'].includes(typeof get?.call(source))) keys.push(key);
+      } catch {
+        // The getter is lost with the prototype.
+      }
+    }
+  return keys;
+}
+
+/** Returns the keys of the hidden primitives that describe a list of rows, such as the `count` of postgres.js. */
+export function hiddenScalarKeysOf(rows: readonly unknown[]): string[] {
+  const own = Object.getOwnPropertyNames(rows).filter((key) => {
+    const { enumerable, value } = Object.getOwnPropertyDescriptor(rows, key)!;
+    return (
+      !enumerable && key !== 'length' && ['string', 'number', 'bigint', 'boolean'].includes(typeof value)
+    );
+  });
+  return [...new Set([...own, ...dataGettersOf(rows).filter((key) => !Object.hasOwn(rows, key))])];
+}

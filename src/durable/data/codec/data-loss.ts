@@ -15,6 +15,14 @@ export interface DataLoss {
   readonly what: string;
   /** Describes the part after unpacking, for example 'undefined' or 'a plain object'. */
   readonly becomes: string;
+  /**
+   * What the copy lacks.
+   *
+   * - `errorDetail`: the subclass of an error, or a part within an error.
+   * - `methods`: the methods of an instance, whose data is all in the copy.
+   * - `data`: anything else.
+   */
+  readonly lacks: 'errorDetail' | 'methods' | 'data';
   /** Whether format 4 accepted such a value without throwing. */
   readonly wasAccepted: boolean;
 }

@@ -1,10 +1,8 @@
 import { isError, isObject, isObjectLiteral } from '../../../../actors/support/realms.ts';
 import { describeThrown } from '../../logic/thrown.ts';
+import { dataGettersOf } from './classes.ts';
 import type { DataCodec } from './data-codec.ts';
-import type { DataLoss, Path } from './data-loss.ts';
 import { createBlankError, partsOfError, STANDARD_KEYS } from './error-parts.ts';
-
-type Loss = Pick<DataLoss, 'path' | 'what' | 'becomes'>;
 
 interface Copy {
   readonly value: unknown;
@@ -20,45 +18,32 @@ const SPLITS_MAX = 16;
 const PART_BYTES_MAX = 64 * 1024;
 /** What the key and the framing of a property need, besides the characters of the key. */
 const PROPERTY_BYTES = 8;
-/** Matches what an error becomes if it loses only its prototype. */
-const BUILT_IN_ERROR = /^an instance of (\w*Error|DOMException)$/;
 
-/**
- * Returns a copy of a thrown value, without the parts that cannot be stored or that exceed `bytesMax`. Reports each of
- * them, but not the loss of a prototype. Never throws.
- */
-export function salvage(
-  thrown: unknown,
-  codec: DataCodec,
-  bytesMax: number,
-  onLoss: (loss: Loss) => void,
-): unknown {
-  const salvager = new Salvager(codec, onLoss);
+/** Returns a copy of a thrown value, without the parts that cannot be stored or that exceed `bytesMax`. Never throws. */
+export function salvage(thrown: unknown, codec: DataCodec, bytesMax: number): unknown {
+  const salvager = new Salvager(codec);
   const isData = typeof thrown !== 'symbol' && typeof thrown !== 'function';
-  const copy = isData ? salvager.copy(thrown, [], bytesMax) : undefined;
+  const copy = isData ? salvager.copy(thrown, bytesMax) : undefined;
   if (copy !== undefined) return copy.value;
-  onLoss({ path: [], what: 'a value that cannot be stored', becomes: 'an Error that describes it' });
   return Object.assign(createBlankError('Error'), { message: shortened(describeThrown(thrown), bytesMax) });
 }
 
 class Salvager {
   readonly #codec: DataCodec;
-  readonly #onLoss: (loss: Loss) => void;
   readonly #split = new Set<object>();
 
-  constructor(codec: DataCodec, onLoss: (loss: Loss) => void) {
+  constructor(codec: DataCodec) {
     this.#codec = codec;
-    this.#onLoss = onLoss;
   }
 
   /** Copies a value whole if possible, and otherwise one property at a time. Returns undefined if neither works. */
-  copy(value: unknown, path: Path, bytesMax: number): Copy | undefined {
-    const whole = this.#tryCopy(value, path, bytesMax);
+  copy(value: unknown, bytesMax: number): Copy | undefined {
+    const whole = this.#tryCopy(value, bytesMax);
     try {
       // A codec has kept all that its class needs.
       const hasClass = (copy: unknown) => (isError(copy) ? partsOfError(copy).isSubclass : !isPlain(copy));
       if (!isObject(value) || (whole !== undefined && hasClass(whole.value))) return whole;
-      return this.#complete(value, whole, path, bytesMax);
+      return this.#complete(value, whole, bytesMax);
     } catch {
       // Even listing the properties of a proxy can throw.
       return whole;
@@ -66,7 +51,7 @@ class Salvager {
   }
 
   /** Adds the properties that a copy lacks, because they are hidden or inherited. Without `whole`, it adds all of them. */
-  #complete(source: object, whole: Copy | undefined, path: Path, bytesMax: number): Copy | undefined {
+  #complete(source: object, whole: Copy | undefined, bytesMax: number): Copy | undefined {
     if (whole === undefined && (this.#split.has(source) || this.#split.size >= SPLITS_MAX)) return undefined;
     this.#split.add(source);
     const target = (whole?.value ?? blankFor(source)) as object;
@@ -78,7 +63,7 @@ class Salvager {
     ])) {
       if (Object.hasOwn(target, key)) continue;
       const keyBytes = key.length + PROPERTY_BYTES;
-      const part = this.#copyProperty(source, target, [...path, key], bytesMax - bytes - keyBytes);
+      const part = this.#copyProperty(source, target, key, bytesMax - bytes - keyBytes);
       if (part === undefined) continue;
       // Any other hidden property would be lost when the copy is stored.
       const isStandard = isError(target) && STANDARD_KEYS.includes(key as never);
@@ -94,41 +79,31 @@ class Salvager {
     return { value: target, bytes };
   }
 
-  #copyProperty(source: object, target: object, path: Path, bytesMax: number): Copy | undefined {
-    const key = path.at(-1) as string;
-    const lose = (what: string, becomes = 'undefined'): undefined =>
-      void this.#onLoss({ path, what, becomes });
+  #copyProperty(source: object, target: object, key: string, bytesMax: number): Copy | undefined {
     try {
       const value: unknown = Reflect.get(source, key);
       if (value === Reflect.get(target, key)) return undefined;
       // The codec drops the class instances within an error, because they often lead to sockets.
       const holder = Object.defineProperty(createBlankError('Error'), key, { value, enumerable: true });
-      const held = this.#tryCopy(holder, path.slice(0, -1), bytesMax);
+      const held = this.#tryCopy(holder, bytesMax);
       if (held !== undefined) return { value: Reflect.get(held.value as object, key), bytes: held.bytes };
       if (typeof value === 'string' && FIRST_KEYS.includes(key)) {
-        lose('too long', 'its beginning');
         return { value: shortened(value, bytesMax), bytes: Buffer.byteLength(shortened(value, bytesMax)) };
       }
-      const part =
-        isPlain(value) && this.#complete(value, undefined, path, Math.min(bytesMax, PART_BYTES_MAX));
-      return part || lose('too large or unreadable');
+      return isPlain(value)
+        ? this.#complete(value, undefined, Math.min(bytesMax, PART_BYTES_MAX))
+        : undefined;
     } catch {
-      return lose('unreadable');
+      return undefined;
     }
   }
 
   /** Returns undefined if the value cannot be stored, or does not fit. */
-  #tryCopy(value: unknown, path: Path, bytesMax: number): Copy | undefined {
-    const losses: Loss[] = [];
+  #tryCopy(value: unknown, bytesMax: number): Copy | undefined {
     try {
-      const bytes = this.#codec.pack(value, (loss) => losses.push(loss));
+      const bytes = this.#codec.pack(value);
       if (bytes.byteLength > bytesMax) return undefined;
       const copy = this.#codec.unpack(bytes);
-      for (const loss of losses) {
-        const isPrototype =
-          BUILT_IN_ERROR.test(loss.becomes) || (loss.path.length === 0 && loss.becomes === 'a plain object');
-        if (!isPrototype) this.#onLoss({ ...loss, path: [...path, ...loss.path] });
-      }
       return { value: copy, bytes: bytes.byteLength };
     } catch {
       return undefined;
@@ -144,20 +119,6 @@ function blankFor(source: object): object {
   if (!isError(source)) return {};
   const { className } = partsOfError(source);
   return createBlankError(className === 'DOMException' ? 'Error' : className);
-}
-
-/** Returns the inherited getters whose value is a string, a number or a boolean, such as the `status` of a response. */
-function dataGettersOf(source: object): string[] {
-  const keys: string[] = [];
-  for (let owner = Object.getPrototypeOf(source); owner !== null; owner = Object.getPrototypeOf(owner))
-    for (const [key, { get }] of Object.entries(Object.getOwnPropertyDescriptors(owner))) {
-      try {
-        if (['string', 'number', 'boolean'].includes(typeof get?.call(source))) keys.push(key);
-      } catch {
-        // The getter is lost with the prototype.
-      }
-    }
-  return keys;
 }
 
 /** A character needs up to three bytes. */

@@ -1,10 +1,11 @@
 import { types } from 'node:util';
+import { hasOnlyEnumerableFields } from '../../../../actors/encoding/instances.ts';
 import { type BuiltInClass, isError, isPrototypeOfBuiltIn } from '../../../../actors/support/realms.ts';
 import { isActor } from '../../../../actors/xstate/actors.ts';
 import { addressOfActor } from '../../logic/references.ts';
 import { RemoteActor } from '../../logic/remote-actor.ts';
 import { type Binary, binaryClassOf, bytesOf } from './binaries.ts';
-import { DATE, describeInstance, isExactly, isTemplate } from './classes.ts';
+import { DATE, describeInstance, hiddenScalarKeysOf, isExactly, isTemplate } from './classes.ts';
 import type { Codec } from './codecs.ts';
 import { type DataLoss, PackError } from './data-loss.ts';
 import { partsOfError } from './error-parts.ts';
@@ -24,6 +25,7 @@ const DEPTH_MAX = 100_000;
 const FULL_REPORT_DEPTH_MAX = 1000;
 /** Limits a chain of `toJSON` methods that each return another instance. */
 const TO_JSON_CALLS_MAX = 32;
+const NO_KEYS: readonly string[] = [];
 
 /**
  * Converts a value to tokens. Each property is read only once, so a getter cannot make the tokens
@@ -77,7 +79,13 @@ export class ValueWriter {
     this.#tokens.leave();
   }
 
-  #enter(kind: WalkFrame['kind'], source: object, keys: readonly string[] | undefined, length: number): void {
+  #enter(
+    kind: WalkFrame['kind'],
+    source: object,
+    keys: readonly string[] | undefined,
+    length: number,
+    isInstance = false,
+  ): void {
     this.#tokens.enter();
     if (length === 0) {
       this.#tokens.leave();
@@ -86,7 +94,18 @@ export class ValueWriter {
     const parent = this.#frame;
     const depth = parent === undefined ? 1 : parent.depth + 1;
     if (depth > DEPTH_MAX) throw new RangeError(`it is nested more than ${DEPTH_MAX} levels deep`);
-    this.#frame = { parent, depth, kind, source, keys, length, isInError: isChildInError(parent), index: -1 };
+    const owner = kind === 'error' ? kind : (parent?.owner ?? (isInstance ? 'instance' : undefined));
+    this.#frame = {
+      parent,
+      depth,
+      kind,
+      source,
+      keys,
+      length,
+      isInError: isChildInError(parent),
+      owner,
+      index: -1,
+    };
   }
 
   #writeValue(value: unknown): void {
@@ -114,30 +133,31 @@ export class ValueWriter {
     else this.#writeInstance(value, prototype, toJsonCalls);
   }
 
-  #writeFields(tag: number, value: object): void {
+  #writeFields(tag: number, value: object, isInstance = false): void {
     const keys = Object.keys(value);
     this.#reportSymbolKeys(value);
     this.#tokens.addObject(tag, value);
     this.#tokens.addShape(keys);
-    this.#enter('object', value, keys, keys.length);
+    this.#enter('object', value, keys, keys.length, isInstance);
   }
 
-  #writeArray(array: readonly unknown[]): void {
+  #writeArray(array: readonly unknown[], isInstance = false): void {
+    const hiddenKeys = isInstance ? hiddenScalarKeysOf(array) : NO_KEYS;
     this.#reportSymbolKeys(array);
     // Unlike Object.keys, this finds holes and named properties without creating a string for each index.
     const values = Object.values(array);
     const { length } = array;
-    if (values.length === length && !hasHoles(array)) {
+    if (values.length === length && hiddenKeys.length === 0 && !hasHoles(array)) {
       this.#tokens.addObject(tags.ARRAY, array);
       this.#tokens.addCount(length);
-      this.#enter('list', values, undefined, length);
+      this.#enter('list', values, undefined, length, isInstance);
       return;
     }
-    const keys = Object.keys(array);
+    const keys = Object.keys(array).concat(hiddenKeys);
     this.#tokens.addObject(tags.KEYED_ARRAY, array);
     this.#tokens.addCount(length);
     this.#tokens.addShape(keys);
-    this.#enter('keyedArray', array, keys, keys.length);
+    this.#enter('keyedArray', array, keys, keys.length, isInstance);
   }
 
   /** Returns whether a codec has accepted the value. */
@@ -184,8 +204,9 @@ export class ValueWriter {
 
   #writeError(error: Error, prototype: object | null): void {
     const { className, isSubclass, hiddenKeys } = partsOfError(error);
-    if (isSubclass) this.#report(error, describeInstance(prototype), `an instance of ${className}`);
-    this.#reportSymbolKeys(error);
+    if (isSubclass)
+      this.#report(error, describeInstance(prototype), `an instance of ${className}`, 'errorDetail');
+    this.#reportSymbolKeys(error, 'errorDetail');
     if (className === 'DOMException') {
       this.#tokens.addObject(tags.DOM_EXCEPTION, error);
       this.#tokens.addString(String(error.name));
@@ -204,23 +225,23 @@ export class ValueWriter {
   #writeUnknown(value: object, what: string, builtIn: BuiltInClass | undefined, toJsonCalls: number): void {
     if (isChildInError(this.#frame)) this.#drop(value, what);
     else if (Array.isArray(value)) {
-      this.#report(value, what, 'an array');
-      this.#writeArray(value);
+      this.#report(value, what, 'an array', 'methods');
+      this.#writeArray(value, true);
     } else if (
       toJsonCalls < TO_JSON_CALLS_MAX &&
       hasCustomToJson(value, builtIn) &&
       this.#toJson(value) !== value
     ) {
-      this.#report(value, what, 'the result of its toJSON()');
+      this.#report(value, what, 'the result of its toJSON()', 'methods');
       const json = this.#toJson(value);
       if (typeof json === 'object' && json !== null) this.#writeObject(json, toJsonCalls + 1);
       else this.#writeValue(json);
     } else if (builtIn !== undefined && builtIn !== Map) {
-      this.#report(value, what, `an instance of ${builtIn.name}`);
+      this.#report(value, what, `an instance of ${builtIn.name}`, 'data');
       this.#writeBuiltIn(value, builtIn);
     } else {
-      this.#report(value, what, 'a plain object');
-      this.#writeFields(tags.OBJECT, value);
+      this.#report(value, what, 'a plain object', hasOnlyEnumerableFields(value) ? 'methods' : 'data');
+      this.#writeFields(tags.OBJECT, value, true);
     }
   }
 
@@ -274,27 +295,37 @@ export class ValueWriter {
     if (this.#onLoss === undefined || types.isTypedArray(value) || builtIn === URL) return;
     const characters = builtIn === String ? (value as { readonly length: number }).length : 0;
     for (const key of Object.keys(value).slice(characters))
-      this.#report(key, `a property added to an instance of ${builtIn.name}`, 'undefined', true, key);
+      this.#report(key, `a property added to an instance of ${builtIn.name}`, 'undefined', 'data', true, key);
     this.#reportSymbolKeys(value);
   }
 
-  #reportSymbolKeys(value: object): void {
+  #reportSymbolKeys(value: object, lacks: DataLoss['lacks'] = 'data'): void {
     if (this.#onLoss === undefined) return;
     // Async hooks add keys to every promise.
     for (const key of Object.getOwnPropertySymbols(value))
       if (Object.prototype.propertyIsEnumerable.call(value, key) && !types.isPromise(value))
-        this.#report(key, `a property with the key ${String(key)}`, 'undefined');
+        this.#report(key, `a property with the key ${String(key)}`, 'undefined', lacks);
   }
 
   #drop(part: unknown, what: string, wasAccepted = true): void {
-    this.#report(part, what, 'undefined', wasAccepted);
+    // The instances of libraries often have helper functions beside their data.
+    const isMethod = typeof part === 'function' && this.#frame?.owner === 'instance';
+    this.#report(part, what, 'undefined', isMethod ? 'methods' : 'data', wasAccepted);
     this.#tokens.addConstant(undefined);
   }
 
-  #report(part: unknown, what: string, becomes: string, wasAccepted = true, key?: string): void {
+  #report(
+    part: unknown,
+    what: string,
+    becomes: string,
+    ownLack: DataLoss['lacks'],
+    wasAccepted = true,
+    key?: string,
+  ): void {
     if (this.#onLoss === undefined) return;
+    const lacks = this.#frame?.owner === 'error' ? 'errorDetail' : ownLack;
     if (this.#frame !== undefined && this.#frame.depth > FULL_REPORT_DEPTH_MAX) {
-      const kind = `${wasAccepted} ${what}`;
+      const kind = `${wasAccepted} ${lacks} ${what}`;
       this.#deepLosses ??= new Set();
       if (this.#deepLosses.has(kind)) return;
       this.#deepLosses.add(kind);
@@ -302,7 +333,14 @@ export class ValueWriter {
     const path = pathOf(this.#frame);
     // If the callback throws, the flag stays set, and `write` rethrows the error unchanged.
     this.#isReporting = true;
-    this.#onLoss({ path: key === undefined ? path : [...path, key], part, what, becomes, wasAccepted });
+    this.#onLoss({
+      path: key === undefined ? path : [...path, key],
+      part,
+      what,
+      becomes,
+      lacks,
+      wasAccepted,
+    });
     this.#isReporting = false;
   }
 }

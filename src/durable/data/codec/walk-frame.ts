@@ -14,6 +14,8 @@ export interface WalkFrame {
   readonly length: number;
   /** Whether the container is inside a property of an error. */
   readonly isInError: boolean;
+  /** Set if the container is, or is within, an error or an instance without a codec. An error takes precedence. */
+  readonly owner: 'error' | 'instance' | undefined;
   /** The index of the child being written, or -1 before the first. */
   index: number;
 }

@@ -94,6 +94,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #handledError: HandledError | undefined;
   /** The overdue timer whose macrostep is running or has thrown. */
   #firing: Input | undefined;
+  /** See {@link failMacrostep}. */
+  #macrostepError: Error | undefined;
   #isOver = false;
   #hasFinished = false;
   #wasEvicted = false;
@@ -383,9 +385,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
    * Returns the operation with which an input passes through the mailbox.
    * @throws Error if its event cannot be stored.
    */
-  operationOf(input: Input): InputOperation {
+  operationOf(input: Input, onChange?: () => void): InputOperation {
     return withTrace(
-      operationOfInput(this.key, input, this.deployed),
+      operationOfInput(this.key, input, this.deployed, onChange),
       this.#monitor.tracer.traceOfArrived(input),
     );
   }
@@ -415,6 +417,11 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (this.isAdapting && this.#open?.kind === 'loaded') this.#strand(error);
     // A retry must deliver the result of the open macrostep again.
     else this.fail(this.#open?.kind === 'stepped' ? 'threw' : 'failed', error);
+  }
+
+  /** Makes the actor fail at the end of the current macrostep. Unlike a throw, that reaches no `catch` or `onError`. */
+  failMacrostep(error: Error): void {
+    this.#macrostepError ??= error;
   }
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
@@ -493,7 +500,6 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   noteChild(child: AnyActorRef, number: number): void {
     this.#monitor.tracer.noteChild(child, number);
-    this.warnOfCopy(child);
   }
 
   traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
@@ -510,15 +516,20 @@ export class Activation extends InstanceServices implements InstanceOptions {
       return;
     }
     let operation: InputOperation;
+    let delivered = input;
     try {
-      operation = this.operationOf(input);
+      let hasChanged = false;
+      operation = this.operationOf(input, () => {
+        hasChanged = true;
+      });
+      if (hasChanged) delivered = deliveryOf(operation, this.outgoing) as Input;
     } catch (error) {
       this.failed(error);
       return;
     }
     this.#monitor.noteArrived(input);
     this.#arrived ??= [];
-    if (!this.#isOver) this.#arrived.push(input);
+    if (!this.#isOver) this.#arrived.push(delivered);
     this.outbox.report({
       kind: 'arrived',
       activation: this.number,
@@ -703,7 +714,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #mayJoin(instance: Instance): boolean {
     if (!this.#joined.isWide || !this.cause.isResult) return false;
     if (this.retry !== undefined || this.#snapshots.hasLosses) return false;
-    if (instance.unsaved !== undefined) return false;
+    if (instance.unsaved !== undefined || this.#macrostepError !== undefined) return false;
     const { snapshot, functions, customActions } = instance;
     if (snapshot.status !== 'active' || functions?.refusal || customActions > this.#customActions)
       return false;
@@ -726,6 +737,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
       else if (load !== undefined && (load.isAdapted || refusal)) this.#reportUnreadable(load.stored, error);
       else this.fail(kind === 'stepped' ? 'threw' : 'failed', error);
     };
+    if (this.#macrostepError !== undefined) {
+      fail(this.#macrostepError);
+      return;
+    }
     const { status, error, value } = instance.snapshot;
     // A macrostep that strands the actor is stored, because its result has led there.
     if ((refusal !== undefined && load !== undefined) || status === 'error') {

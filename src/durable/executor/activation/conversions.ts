@@ -3,12 +3,14 @@
 import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import { fitsJournal } from '../../data/records.ts';
-import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
+import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
 import { type Command, isCommand, PackedInput } from '../../logic/commands.ts';
-import { DataLossError } from '../../logic/errors.ts';
+import { DataLossError, isDataLoss } from '../../logic/errors.ts';
 import { type Outgoing, RemoteActor } from '../../logic/remote-actor.ts';
 import { checkNotStopEvent, isStopEvent, REPLY_TO, RESPONSE, type Response } from '../../logic/responses.ts';
+import { asRejection, errorOfRejection, isRejection } from '../../logic/retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../../logic/retry/attempt-host.ts';
+import { HEADROOM_BYTES } from '../../logic/steps/room.ts';
 import { describeThrown } from '../../logic/thrown.ts';
 import type { ActorKey, ChildPath, Watcher } from '../../messages/addresses.ts';
 import { isInvocationPath, keyOf, machineOf, ownerOf } from '../../messages/addresses.ts';
@@ -22,7 +24,12 @@ import type { UserCode } from '../module/machines-module.ts';
 import { parse } from '../module/validation.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
-const REPLY: PackOptions = { pathOf: ([, ...path]) => ['reply', ...path] };
+const REPLY: PackOptions = { pathOf: ([, ...path]) => ['reply', ...path], isResult: () => true };
+
+interface InputStorage {
+  readonly data: UserData;
+  readonly isDurable: boolean;
+}
 
 /** No timer has this number. */
 const NO_TIMER = 0;
@@ -77,12 +84,14 @@ export function checkedDelivery(
 
 /**
  * Returns the operation with which an input passes through the mailbox of its own actor.
+ * @param onChange Called if the operation holds another result or error than the input, and must be delivered instead.
  * @throws Error if the event cannot be stored.
  */
 export function operationOfInput(
   key: ActorKey,
   input: Input,
-  { data, isDurable }: { readonly data: UserData; readonly isDurable: boolean },
+  { data, isDurable }: InputStorage,
+  onChange?: () => void,
 ): InputOperation {
   const [machine, id] = key;
   if ('timer' in input)
@@ -95,18 +104,56 @@ export function operationOfInput(
       timer: input.timer,
     };
   const { event, path, child: sender, receiver } = input;
+  const parties = { sender, receiver };
+  if ((isDurable || data.isStrict) && (isOutcome(event) || event.type === ATTEMPT_ENDED))
+    return {
+      kind: 'outcome',
+      machine,
+      id,
+      data: packEnding(key, event, { data, isDurable }, onChange),
+      path,
+      parties,
+    };
   // Do not check child snapshots for data loss: an observable's snapshot contains its subscription, which
   // XState does not persist either.
   const isChecked = isDurable && !isSnapshotOfChild(event);
   const bytes = isChecked ? data.pack(key, event, EVENT) : data.tryPack(event);
   const kind =
     isOutcome(event) || isSnapshotOfChild(event) || event.type === ATTEMPT_ENDED ? 'outcome' : 'input';
-  return { kind, machine, id, data: bytes, path, parties: { sender, receiver } };
+  return { kind, machine, id, data: bytes, path, parties };
+}
+
+/** Packs the end of a child or an attempt. A result that cannot be stored becomes a rejection that fails the actor. */
+function packEnding(
+  key: ActorKey,
+  event: EventObject,
+  { data, isDurable }: InputStorage,
+  onChange?: () => void,
+): Uint8Array | undefined {
+  const isResult = !isRejection(event);
+  const onLoss: PackOptions['onLoss'] = ({ lacks }) => {
+    // The context would reject the instance, but accepts its copy.
+    if (lacks === 'methods' && data.isStrict) onChange?.();
+  };
+  try {
+    return data.pack(key, event, { ...EVENT, isResult: () => isResult, onLoss });
+  } catch (error) {
+    // An in-memory actor receives the event itself, however large it is.
+    if (!isDurable && !isDataLoss(error)) return undefined;
+    if (isResult && !isDataLoss(error)) throw error;
+    onChange?.();
+    const rejection = isResult
+      ? { ...asRejection(event, error), isFatal: true }
+      : asRejection(event, data.copyThrown(errorOfRejection(event), DATA_BYTES_MAX - HEADROOM_BYTES));
+    return data.pack(key, rejection, EVENT);
+  }
 }
 
 /**
  * Converts an event that a machine has sent to a report for the shard.
+ * @param failSender Undefined between macrosteps.
  * @throws Error if the input of a start or the event of a request cannot be stored.
+ * @throws DataLossError if an event other than a reply would change, and there is no macrostep to fail.
  */
 export function reportOfSent(
   to: ActorKey,
@@ -114,6 +161,7 @@ export function reportOfSent(
   path: ChildPath,
   data: UserData,
   warn: (warning: SynodError) => void,
+  failSender: ((error: Error) => void) | undefined,
 ): SentReport {
   const [machine, id] = to;
   const report = (kind: SentReport['kind'], packed: Uint8Array): SentReport => ({
@@ -127,7 +175,9 @@ export function reportOfSent(
   } catch (cause) {
     const problem = `cannot be sent (${describeThrown(cause)})`;
     const error = isSynodError(cause) ? cause : new DataLossError(to.join('/'), 'an event', problem);
-    warn(error);
+    if (!isDataLoss(cause)) warn(error);
+    else if (failSender !== undefined) failSender(error);
+    else if (!isInvocationPath(path)) throw error;
     if (!isInvocationPath(path))
       return report('unsent', data.tryPack({ type: event.type.slice(0, TYPE_LENGTH_MAX) })!);
     // The invocation would otherwise wait forever for this reply.

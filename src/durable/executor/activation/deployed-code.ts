@@ -14,8 +14,6 @@ export interface MachineEntry {
   readonly pureEvents: PureEvents;
   /** The topics of the warnings already emitted for this machine. */
   readonly warned: Set<string>;
-  /** The machines of its children that `checkSpawnedCopy` has seen. */
-  readonly checkedChildren: WeakSet<AnyStateMachine>;
 }
 
 interface DeployedCodeOptions extends Pick<SnapshotServices, 'code' | 'data' | 'isDurable' | 'timeMs'> {
@@ -71,7 +69,6 @@ export class DeployedCode implements SnapshotServices {
         machine,
         pureEvents: new PureEvents(machine),
         warned: new Set(),
-        checkedChildren: new WeakSet(),
       });
     return this.#machines.get(name);
   }

@@ -29,7 +29,7 @@ export class DryRun {
   readonly #services: SnapshotServices;
 
   constructor(code: UserCode, histories: Parameters<DeployedVersions['resume']>[0], nowMs: number) {
-    const data = new UserData({ codecs: code.codecs, outgoing: { sent: ignore }, warn: ignore });
+    const data = new UserData({ codecs: code.codecs, outgoing: { sent: ignore } });
     const logic = new LogicLocator(code.exported);
     const versions = new DeployedVersions(code);
     versions.resume(histories);

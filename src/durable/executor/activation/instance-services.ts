@@ -1,8 +1,6 @@
-import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
+import type { AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../actors/support/errors.ts';
-import { logicOf } from '../../../../actors/xstate/actors.ts';
-import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { UserData } from '../../data/user-data.ts';
 import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../logic/errors.ts';
 import { REPLY_TO } from '../../logic/responses.ts';
@@ -12,7 +10,6 @@ import { type ActorKey, type ChildPath, machineOf } from '../../messages/address
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
 import type { CallerLink } from '../caller/caller-link.ts';
-import { checkSpawnedCopy } from '../definitions/check-copies.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { AttemptStarts } from '../instance/attempt-starts.ts';
 import { CancelHold } from '../instance/cancel-hold.ts';
@@ -201,15 +198,6 @@ export class InstanceServices {
     for (const { kind, name, text } of changes.splice(0)) {
       if (kind === 'deferred') this.warnOnce(`deferred ${name}`, () => new DeferredStepError(name, text));
     }
-  }
-
-  protected warnOfCopy(child: AnyActorRef): void {
-    const logic = logicOf(child);
-    const { checkedChildren } = this.entry!;
-    if (!isMachine(logic) || checkedChildren.has(logic)) return;
-    checkedChildren.add(logic);
-    const warning = checkSpawnedCopy(this.deployed.code, machineOf(this.key), logic);
-    if (warning !== undefined) this.warnOnce(warning.message, () => warning);
   }
 
   /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */

@@ -33,7 +33,7 @@ export class OutgoingEvents implements Outgoing {
   constructor(options: OutgoingEventsOptions) {
     const { code, settings } = options;
     this.#options = options;
-    this.data = new UserData({ codecs: code.codecs, settings, outgoing: this, warn: this.#warn });
+    this.data = new UserData({ codecs: code.codecs, settings, outgoing: this });
   }
 
   /**
@@ -44,8 +44,9 @@ export class OutgoingEvents implements Outgoing {
     if (typeof event?.type !== 'string')
       throw new TypeError(`an event for ${to.join('/')} must be an object with a \`type\``);
     const { outbox, interception, tracing, keepForDetached } = this.#options;
-    const report = reportOfSent(to, event, path, this.data, this.#warn);
     const { sentInMacrostep } = outbox;
+    const failSender = sentInMacrostep && ((error: Error) => sentInMacrostep.sender.failMacrostep(error));
+    const report = reportOfSent(to, event, path, this.data, this.#warn, failSender);
     if (sentInMacrostep !== undefined) {
       interception?.noteSent(sentInMacrostep.sender.key, to);
       outbox.addSent(report);

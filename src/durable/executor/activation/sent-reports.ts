@@ -11,7 +11,11 @@ const UNPACKED_MAX = 1024;
  * it packs them.
  */
 export class SentReports {
-  readonly sender: { readonly key: ActorKey; readonly macrostepTrace: TraceContext | undefined };
+  readonly sender: {
+    readonly key: ActorKey;
+    readonly macrostepTrace: TraceContext | undefined;
+    failMacrostep(error: Error): void;
+  };
   readonly #packed: Report[] = [];
   #unpacked: SentReport[] = [];
 

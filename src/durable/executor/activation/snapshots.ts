@@ -1,7 +1,13 @@
 import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
 import { PatchWriter } from '../../data/patches/patch-writer.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
-import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../../data/stored-snapshot.ts';
+import {
+  fromStored,
+  isInEnding,
+  type StoredSnapshot,
+  snapshotPath,
+  toStored,
+} from '../../data/stored-snapshot.ts';
 import { DATA_BYTES_MAX, type UserData } from '../../data/user-data.ts';
 import type { Space } from '../../logic/steps/host.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -107,6 +113,7 @@ export class Snapshots implements Space {
       patches === undefined ? toStored(saved, version) : { ...saved, version },
       {
         pathOf: snapshotPath,
+        isResult: isInEnding,
         isTolerant: !isDurable || !isLast,
         bytesMax: this.#bytesMax,
         onLoss: () => {

@@ -30,13 +30,13 @@ export class CallerLink {
   readonly #data: ServiceData;
   readonly #pending = new Map<number, (message: FromCaller) => void>();
   readonly #heldListeners = new Set<(child: AnyActorRef) => void>();
-  readonly #warn: ServiceDataOptions['warn'];
+  readonly #warn: (warning: Error) => void;
   #calls = 0;
 
   constructor(
     { services, dataPaths, reports }: CallerChannel,
     port: CallerPort,
-    options: ServiceDataOptions,
+    options: ServiceDataOptions & { warn(warning: Error): void },
   ) {
     this.#reports = reports;
     this.#port = port;
@@ -87,7 +87,7 @@ export class CallerLink {
   }
 
   async #send(path: readonly string[], data: Uint8Array, signals: readonly AbortSignal[]): Promise<unknown> {
-    const { key, step, attempt, child } = scope.getStore() ?? {};
+    const { key, step, attempt, child, failActor } = scope.getStore() ?? {};
     const number = ++this.#calls;
     const reasonOf = ({ reason }: AbortSignal): Uint8Array => this.#data.packThrown(reason);
     const reasons = signals.map((signal) => (signal.aborted ? reasonOf(signal) : undefined));
@@ -117,8 +117,11 @@ export class CallerLink {
     this.#pending.delete(number);
     if (this.#pending.size === 0) this.#port.setBusy?.(false);
     for (const remove of listeners) remove();
-    if (result.isError) throw this.#data.unpackThrown(result.data);
-    return this.#data.unpack(path, result.data);
+    if (!result.isError) return this.#data.unpack(path, result.data);
+    const error = this.#data.unpackThrown(result.data);
+    // The method has succeeded, so the call stays pending, and no `catch` runs.
+    if (result.isUnstorable && failActor?.(error as Error)) return new Promise(() => {});
+    throw error;
   }
 }
 

@@ -1,25 +1,24 @@
 import { RecordTooLargeError, SynodError } from '../../../../actors/support/errors.ts';
 import { isError } from '../../../../actors/support/realms.ts';
 import { isTemplate } from '../../data/codec/classes.ts';
-import { type Codec, type Codecs, formatPath } from '../../data/codec/data-codec.ts';
-import { DATA_BYTES_MAX, UserData } from '../../data/user-data.ts';
+import { type Codec, type Codecs, type DataLoss, formatPath } from '../../data/codec/data-codec.ts';
+import { DATA_BYTES_MAX, errorOfLoss, UserData } from '../../data/user-data.ts';
 import { UndecodableError } from '../../logic/errors.ts';
 import type { Outgoing } from '../../logic/remote-actor.ts';
 import { BadServiceCallError, nameOfService, OWN_METHOD_REMEDY } from '../../logic/services.ts';
 import { describeThrown } from '../../logic/thrown.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
-import type { CallerSettings } from '../../settings.ts';
+import { type CallerSettings, callerSettings } from '../../settings.ts';
 import { describeType } from '../module/config.ts';
 import { isPendingResult } from './pending-call.ts';
-import { isLive, ruleForArguments, ruleForResult } from './service-losses.ts';
+import { isLive, refusesArgument, refusesResult } from './service-losses.ts';
 
 export interface ServiceDataOptions {
   readonly codecs: Codecs | undefined;
   readonly settings: CallerSettings;
-  warn(warning: Error): void;
 }
 
-/** Stands for the actor in warnings about the calls that `provide` makes. */
+/** Stands for the actor in errors about the calls that `provide` makes. */
 const NO_ACTOR: ActorKey = ['function', 'provide'];
 
 const NO_OUTGOING: Outgoing = {
@@ -29,8 +28,6 @@ const NO_OUTGOING: Outgoing = {
   },
 };
 
-const STRICT_ADVICE =
-  'The service may misread such a copy. With the safe setting, `strictData: true`, it is not called';
 const ERROR_BYTES_MAX = DATA_BYTES_MAX / 2;
 
 const TEMPLATE: Codec<TemplateStringsArray, string[][]> = {
@@ -64,7 +61,7 @@ export class ServiceData {
   /** The size of the errors in the value that is being packed. Each may use half of what the others have left. */
   #errorBytes = 0;
 
-  constructor({ codecs, settings, warn }: ServiceDataOptions) {
+  constructor({ codecs, settings }: ServiceDataOptions) {
     const live: Codec<object, number> = {
       test: (value) => isLive(value as object),
       encode: (value) =>
@@ -80,8 +77,8 @@ export class ServiceData {
       },
       decode: (bytes) => this.unpackThrown(bytes),
     };
-    this.#strictData = settings.strictData === true;
-    this.#errors = new UserData({ codecs, outgoing: NO_OUTGOING, warn: () => {} });
+    this.#strictData = callerSettings(settings).strictData;
+    this.#errors = new UserData({ codecs, outgoing: NO_OUTGOING });
     this.#values = new UserData({
       codecs: {
         'synod.pending': PENDING,
@@ -91,13 +88,13 @@ export class ServiceData {
         'synod.live': live,
       },
       outgoing: NO_OUTGOING,
-      warn,
     });
   }
 
   /**
    * @param signals Receives the signals among the arguments of a call. Undefined for its result.
    * @throws BadServiceCallError if a part of the value cannot pass.
+   * @throws DataLossError if a result contains an instance that needs a codec.
    */
   pack(
     key: ActorKey | undefined,
@@ -106,19 +103,19 @@ export class ServiceData {
     signals?: AbortSignal[],
   ): Uint8Array {
     const subject = `the ${signals ? 'arguments' : 'result'} of ${nameOfService(method)}`;
-    const isRefused = signals ? ruleForArguments(this.#strictData) : ruleForResult();
+    const actor = key ?? NO_ACTOR;
+    let lost: DataLoss | undefined;
+    const onLoss = (loss: DataLoss): void => {
+      if (signals ? refusesArgument(loss, this.#strictData) : refusesResult(loss))
+        throw new TypeError(`${formatPath([subject, ...loss.path])} would lose ${loss.what}`);
+      if (this.#strictData && loss.lacks === 'data') lost ??= loss;
+    };
     this.#errorBytes = 0;
-    return this.#convert(method, signals, () =>
-      this.#values.pack(key ?? NO_ACTOR, value, {
-        pathOf: (path) => [subject, ...path],
-        isTolerant: true,
-        advice: signals && STRICT_ADVICE,
-        onLoss(loss) {
-          if (isRefused(loss))
-            throw new TypeError(`${formatPath([subject, ...loss.path])} would lose ${loss.what}`);
-        },
-      }),
+    const bytes = this.#convert(method, signals, () =>
+      this.#values.pack(actor, value, { pathOf: (path) => [subject, ...path], isTolerant: true, onLoss }),
     );
+    if (lost !== undefined) throw errorOfLoss(actor, [subject, ...lost.path], lost);
+    return bytes;
   }
 
   /**
@@ -131,7 +128,7 @@ export class ServiceData {
 
   /** Packs as much of a thrown value as can pass. Never throws. */
   packThrown(thrown: unknown, bytesMax: number = ERROR_BYTES_MAX): Uint8Array {
-    const copy = this.#errors.copyThrown(NO_ACTOR, thrown, '', bytesMax);
+    const copy = this.#errors.copyThrown(thrown, bytesMax);
     return this.#errors.tryPack(copy) ?? this.#errors.packThrown(copy);
   }
 

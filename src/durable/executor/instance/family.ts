@@ -41,6 +41,7 @@ import {
   runsOnStart,
   stepOf,
 } from '../definitions/logic-kinds.ts';
+import { redirect } from '../module/provided-children.ts';
 import { Addresses } from './addresses.ts';
 import type { CancelHold } from './cancel-hold.ts';
 import { ChildNumbers } from './child-numbers.ts';
@@ -114,6 +115,8 @@ export interface FamilyOptions {
    * `deliver`.
    */
   arrived(input: Input): void;
+  /** Called if the machine fails between macrosteps, as when one of its children has sent a malformed event. */
+  failed(error: unknown): void;
   /** Called before a new or restored child starts. */
   noteChild?(child: AnyActorRef, number: number): void;
   /** Called if asynchronous code adds a listener, which cannot be saved. */
@@ -392,10 +395,19 @@ export class Family implements ActorHost {
     this.#numbered = undefined;
     const { id, sessionId } = child;
     const logic = logicOf(child);
-    if (isMachine(logic)) gateMachine(logic);
+    if (isMachine(logic)) redirect(gateMachine(logic));
     else if (isPromise(child))
       wrapStart(child, (start) =>
-        scope.run({ key: this.#options.key, step: child.id, attempt: 1, child }, start),
+        scope.run(
+          {
+            key: this.#options.key,
+            step: child.id,
+            attempt: 1,
+            child,
+            failActor: (error) => this.#failFor(child, error),
+          },
+          start,
+        ),
       );
     if (this.#isRestoring) return;
     // XState takes both ids from a counter of the thread, so they would change when a macrostep is repeated.
@@ -503,6 +515,12 @@ export class Family implements ActorHost {
     if (!isOutcome(event)) return { path, event, between, child };
     this.#children.noteOutcome(sender, 'queued');
     return { path, event: withActorId(event, this.addresses.nameOf(sender)), between, child };
+  }
+
+  #failFor(child: AnyActorRef, error: Error): boolean {
+    if (hasEnded(child)) return false;
+    this.#options.failed(error);
+    return true;
   }
 
   #identify(child: AnyActorRef): void {

@@ -2,6 +2,7 @@ import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
 import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user-data.ts';
+import { isDataLoss } from '../../logic/errors.ts';
 import { RELEASE } from '../../logic/steps/definition.ts';
 import type { Change, HostedDriver, Space, StepsHost } from '../../logic/steps/host.ts';
 import { HEADROOM_BYTES } from '../../logic/steps/room.ts';
@@ -115,7 +116,7 @@ export class InstanceFunctions implements StepsHost {
     return this.#options.unsavedMacrosteps;
   }
 
-  copy(value: unknown, subject?: string): unknown {
+  copy(value: unknown, subject?: string, isResult = false): unknown {
     const { data, key } = this.#options;
     const isSame =
       subject === undefined
@@ -123,13 +124,21 @@ export class InstanceFunctions implements StepsHost {
         : ['undefined', 'boolean', 'number'].includes(typeof value);
     if (data === undefined || isSame) return value;
     const options: PackOptions =
-      subject === undefined ? COPIED : { pathOf: (path) => [subject, ...path], bytesMax: RESULT_BYTES_MAX };
-    return data.unpack(data.pack(key, value, options));
+      subject === undefined
+        ? COPIED
+        : { pathOf: (path) => [subject, ...path], isResult: () => isResult, bytesMax: RESULT_BYTES_MAX };
+    try {
+      return data.unpack(data.pack(key, value, options));
+    } catch (error) {
+      // Such a value is part of the context. Saving that fails the actor, where no `onError` can handle it.
+      if (subject === undefined && isDataLoss(error)) return value;
+      throw error;
+    }
   }
 
-  copyThrown(thrown: unknown, subject: string, bytesMax: number = RESULT_BYTES_MAX): unknown {
-    const { data, key } = this.#options;
-    return data === undefined ? thrown : data.copyThrown(key, thrown, subject, bytesMax);
+  copyThrown(thrown: unknown, bytesMax: number = RESULT_BYTES_MAX): unknown {
+    const { data } = this.#options;
+    return data === undefined ? thrown : data.copyThrown(thrown, bytesMax);
   }
 
   sizeOf(value: unknown): number {

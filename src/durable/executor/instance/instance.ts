@@ -11,13 +11,14 @@ import { resumeTimersWith } from '../../../../actors/xstate/actors.ts';
 import { listenAsHost, subscribeAsHost } from '../../../../actors/xstate/host.ts';
 import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import { createGated } from '../../logic/gated-machine.ts';
+import { errorOfRejection, isFatal } from '../../logic/retry/attempt.ts';
 import { attemptOf } from '../../logic/retry/attempt-number.ts';
 import type { ChildPath } from '../../messages/addresses.ts';
 import { idOf } from '../../messages/addresses.ts';
 import type { Claim, Reservation } from '../../messages/executor-messages.ts';
 import { timerCause } from '../../messages/executor-messages.ts';
 import type { HandledError } from '../../messages/history.ts';
-import { isPendingPromise, queueOf, runsAttempt } from '../definitions/logic-kinds.ts';
+import { isPendingPromise, queueOf, runsAttempt, stepOf } from '../definitions/logic-kinds.ts';
 import type { CatchUp } from '../reconcile/plan.ts';
 import { catchUp } from './catch-up.ts';
 import { descendantsOf, hasEnded, someRunning, stopDescendantsOf } from './children.ts';
@@ -35,8 +36,6 @@ export interface InstanceOptions extends GateOptions, InstanceSaverOptions {
   readonly inspect?: ((event: InspectionEvent) => void) | undefined;
   /** Called during a macrostep with each snapshot that an XState subscriber would receive. */
   observed(snapshot: AnyMachineSnapshot): void;
-  /** Called if the machine fails between macrosteps because one of its children sent a malformed event. */
-  failed(error: unknown): void;
   emitted(event: EventObject): void;
   logged(values: readonly unknown[]): void;
 }
@@ -295,6 +294,7 @@ export class Instance {
   /**
    * Runs one macrostep. Returns false if the receiver no longer exists, or if the child or timer that produced the
    * input was cancelled.
+   * @throws DataLossError if the input stands for a result that cannot be stored.
    */
   deliver(input: Input, mode: MacrostepMode = 'normal'): boolean {
     if ('timer' in input) {
@@ -307,6 +307,9 @@ export class Instance {
     }
     const accepted = this.#family.accept(input);
     if (accepted === undefined) return false;
+    // A function does not receive the result of a step that it has cancelled.
+    if (isFatal(accepted.event) && !stepOf(accepted.receiver)?.isInterrupted)
+      throw errorOfRejection(accepted.event);
     this.#macrostep(mode, () => accepted.receiver.send(accepted.event));
     return true;
   }

@@ -10,17 +10,6 @@ export class ProvideFailedError extends SynodError {
   }
 }
 
-/** Warns that a child is a copy of an exported machine, which lacks the implementations from the `provide` function. */
-export class NotProvidedError extends SynodError {
-  constructor(parent: string, name: string, paths: readonly string[]) {
-    super(
-      'SYNOD_NOT_PROVIDED',
-      `a child of ${parent} is a copy from ${name}.provide(), so it runs without the provided ${paths.join(', ')}. ` +
-        `Use ${name} itself as the child, or export the copy and provide for it too`,
-    );
-  }
-}
-
 /** Warns that a function registered with `onClose` threw or did not finish. The other functions have run. */
 export class CloseFailedError extends SynodError {
   constructor(failures: readonly string[]) {

@@ -4,7 +4,7 @@ import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { announceAction } from '../../../../actors/xstate/actors.ts';
 import type { Outcome } from '../../messages/child-events.ts';
 import { isLimited } from '../../messages/limiter-messages.ts';
-import { AttemptTimeoutError } from '../errors.ts';
+import { AttemptTimeoutError, isDataLoss } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import type { Refusal } from '../scope.ts';
 import { describeThrown, isCausedBy, shortStackOf } from '../thrown.ts';
@@ -48,6 +48,16 @@ export interface AttemptEnded extends EventObject {
   readonly result: AttemptResult;
   /** Set if a step's attempt has failed, but may have taken effect: it has returned or timed out, or has run before a crash. */
   readonly isInDoubt?: true;
+  /** See {@link isFatal}. */
+  readonly isFatal?: true;
+}
+
+/**
+ * Returns whether an event is a rejection that fails the actor, unseen by `catch` and `onError`. Such a rejection
+ * stands for a result that cannot be stored, whose code has succeeded.
+ */
+export function isFatal(event: EventObject | undefined): boolean {
+  return isRejection(event) && 'isFatal' in event!;
 }
 
 /** Returns whether an event reports an attempt that will not be followed by another. */
@@ -55,11 +65,28 @@ export function isLastResult(event: EventObject): boolean {
   return event.type === ATTEMPT_ENDED && (event as AttemptEnded).result.kind !== 'retry';
 }
 
+/** Returns the error of an event for which {@link isRejection} is true. */
+export function errorOfRejection(event: EventObject): unknown {
+  return Reflect.get(event.type === ATTEMPT_ENDED ? (event as AttemptEnded).result : event, 'error');
+}
+
+/** Returns an event that ends the same promise or attempt as `event`, with an error. */
+export function asRejection(event: EventObject, error: unknown): EventObject {
+  if (event.type === ATTEMPT_ENDED) {
+    const { result } = event as AttemptEnded;
+    const lastError = result.kind === 'done' ? describeError(error) : result.lastError;
+    return { ...event, result: { kind: 'error', lastError, error } } as AttemptEnded;
+  }
+  const { actorId } = event as Outcome;
+  return { type: `xstate.error.actor.${actorId}`, actorId, error } as Outcome;
+}
+
 /** Converts the last result to the event with which a promise without `withRetry` would have ended. */
 export function outcomeOfAttempt(event: EventObject, actorId: string): Outcome {
   const { result } = event as AttemptEnded;
   const ending = result.kind === 'done' ? { output: result.output } : { error: Reflect.get(result, 'error') };
-  return { type: `xstate.${result.kind}.actor.${actorId}`, actorId, ...ending };
+  const mark = isFatal(event) && { isFatal: true };
+  return { type: `xstate.${result.kind}.actor.${actorId}`, actorId, ...ending, ...mark };
 }
 
 /** What all attempts of a step or of an invocation share. */
@@ -71,7 +98,7 @@ export interface AttemptCode {
   readonly host: AttemptHost;
   /** See `Claim.isJob`. */
   readonly isJob?: boolean;
-  /** Set for a step. Converts its result, which would otherwise fail the actor if it cannot be stored. */
+  /** Set for a step. Converts its result to the stored form. */
   readonly toStored?: Readonly<Record<'output' | 'error', (value: unknown) => unknown>>;
 }
 
@@ -135,6 +162,15 @@ export class Attempt {
     this.#isLast = true;
     this.#withdrawStart();
     if (!this.#hasEnded) this.#controller?.abort(reason);
+  }
+
+  /** Ends a running attempt with a {@link isFatal | fatal} rejection. Returns false if it had already ended. */
+  failActor(error: Error): boolean {
+    if (!this.#end()) return false;
+    this.#controller?.abort(error);
+    // The macrostep that has started the attempt may still be running.
+    void Promise.resolve().then(() => this.#postFatal(error));
+    return true;
   }
 
   /** Aborts the promise if it is still running, and releases the permit. */
@@ -217,6 +253,8 @@ export class Attempt {
     const controller = new AbortController();
     this.#controller = controller;
     announceAction(scope, { type: ATTEMPT_STARTED, params: { attempt: number } });
+    // A test system that observes the start may have failed the actor.
+    if (this.#hasEnded) return;
     if (policy.timeoutMs !== Number.POSITIVE_INFINITY)
       this.#cancelTimeout = host.after(self, policy.timeoutMs, () => {
         if (!this.#end()) return;
@@ -233,8 +271,18 @@ export class Attempt {
       if (unnoticed === undefined) report();
       else this.#fail(unnoticed.error);
     };
+    const failActor = (error: Error): boolean => this.failActor(error);
     new Promise((resolve) =>
-      resolve(host.call(create, args, { step: name, attempt: number, child: self, owner: this, refusals })),
+      resolve(
+        host.call(create, args, {
+          step: name,
+          attempt: number,
+          child: self,
+          owner: this,
+          refusals,
+          failActor,
+        }),
+      ),
     ).then(
       (output) => {
         // The code has taken effect, even if the attempt still fails.
@@ -259,12 +307,22 @@ export class Attempt {
     try {
       output = toStored === undefined ? result : toStored.output(result);
     } catch (error) {
+      if (isDataLoss(error)) {
+        this.#postFatal(error);
+        return;
+      }
       // The function can catch this error, and another attempt would only repeat the effect.
       this.#isLast = true;
       this.#fail(error);
       return;
     }
     this.#post({ kind: 'done', output });
+  }
+
+  #postFatal(error: Error): void {
+    this.#isInDoubt = true;
+    this.#trace?.fail(error);
+    this.#post({ kind: 'error', lastError: describeError(error), error }, error, { isFatal: true });
   }
 
   /** Calls `retryIf` and `backOffMs` before the error is stored, because a stored error may lose its class. */
@@ -297,7 +355,7 @@ export class Attempt {
     }
   }
 
-  #post(result: AttemptResult, error?: unknown): void {
+  #post(result: AttemptResult, error?: unknown, mark?: Pick<AttemptEnded, 'isFatal'>): void {
     this.#trace?.end();
     // The invocation may have been stopped by an abort listener, or while `retryIf` was deciding.
     if (this.#isDisposed) return;
@@ -308,7 +366,14 @@ export class Attempt {
     const stored =
       result.kind === 'error' && toStored ? { ...result, error: toStored.error(result.error) } : result;
     const doubt = toStored && this.#isInDoubt && result.kind !== 'done' && { isInDoubt: true };
-    const event = { type: ATTEMPT_ENDED, key, attempt: number, result: stored, ...doubt } as AttemptEnded;
+    const event = {
+      type: ATTEMPT_ENDED,
+      key,
+      attempt: number,
+      result: stored,
+      ...doubt,
+      ...mark,
+    } as AttemptEnded;
     if (this.#redirect === undefined) host.post(scope.self, event);
     else this.#redirect(event);
   }

@@ -88,12 +88,9 @@ export class DriverInputs {
   }
 
   addResult(key: string, { status, output, error }: Result): void {
-    const step = this.#log.stepOf(key);
     const result: Result =
-      status === 'done'
-        ? { status, output }
-        : { status, error: this.#host.copyThrown(error, `the error of ${step.kind} '${step.name}'`) };
-    this.#end(key, this.#room.addResult(step, result));
+      status === 'done' ? { status, output } : { status, error: this.#host.copyThrown(error) };
+    this.#end(key, this.#room.addResult(result));
   }
 
   /** Brings the function up to date with the stored steps, which other code may have written. */

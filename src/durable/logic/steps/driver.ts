@@ -116,7 +116,7 @@ export class Driver implements HostedDriver {
       services: new ServiceUse(definition.services ?? host.services),
       self: reference as Steps['self'],
       actorOf: (machine, id) => actorOf(self, machine, id),
-      copy: (value, subject) => host.copy(value, subject),
+      copy: (value, subject, isResult) => host.copy(value, subject, isResult),
     };
     const children = new StepChildren(snapshot.children as Record<string, AnyActorRef>, scope, host);
     const log = new StepLog(context, (child) => children.stop(child));

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { CancelledError } from '../actor-errors.ts';
+import { isDataLoss } from '../errors.ts';
 import { type Scope, scope } from '../scope.ts';
 import type { Call } from './call.ts';
 import { type CallName, describeCall, isCancellation, type StepsDefinition } from './definition.ts';
@@ -215,8 +216,18 @@ export class Execution {
     const isNew = !this.isReplaying && !followsInsertion;
     if (!isNew && order < this.#latestOrder) return;
     this.#latestOrder = order;
-    if (isNew || this.#hasNewPath) this.#latest = { state: this.#environment.copy(state, 'state') };
+    if (isNew || this.#hasNewPath) this.#latest = { state: this.#copyOfState(state) };
     if (isNew) this.published = this.#latest;
+  }
+
+  #copyOfState(state: unknown): unknown {
+    try {
+      return this.#environment.copy(state, 'state');
+    } catch (error) {
+      // Saving the state fails the actor, where the function cannot catch it.
+      if (isDataLoss(error)) return state;
+      throw error;
+    }
   }
 
   #ownController(): AbortController {
@@ -381,7 +392,7 @@ export class Execution {
   #messageOf({ message }: Request): unknown {
     if (message === undefined) return undefined;
     try {
-      return this.#environment.copy(message.value, message.subject);
+      return this.#environment.copy(message.value, message.subject, message.subject === 'reply');
     } catch {
       // Sending it fails in the same way, and reports the error as for any other sender.
       return message.value;

@@ -55,10 +55,11 @@ export interface StepsHost {
   /**
    * Returns a value in the form that it would have after a restart.
    * @param subject Names a value that is new, and must be fit for storing.
+   * @param isResult Whether an instance in that value may become plain data.
    */
-  copy(value: unknown, subject?: string): unknown;
-  /** Returns as much of a thrown value as can be stored, and warns about the rest. Never throws. */
-  copyThrown(thrown: unknown, subject: string, bytesMax?: number): unknown;
+  copy(value: unknown, subject?: string, isResult?: boolean): unknown;
+  /** Returns as much of a thrown value as can be stored. Never throws. */
+  copyThrown(thrown: unknown, bytesMax?: number): unknown;
   /** Returns the stored size of a copy. */
   sizeOf(value: unknown): number;
   /** Calls `run` once all promise jobs have run. In an actor system, that is still part of the current macrostep. */

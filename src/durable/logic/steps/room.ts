@@ -58,7 +58,7 @@ export class Room {
   }
 
   /** Returns a result that fits: the given one, a part of its error, or a rejection. */
-  addResult({ kind, name }: StepName, result: Result): Result {
+  addResult(result: Result): Result {
     const host = this.#host;
     const bytes = host.sizeOf(result.status === 'error' ? result.error : result.output);
     let bytesMax = Math.max(SHORT_BYTES, this.resultBytes);
@@ -74,7 +74,7 @@ export class Room {
       // It shows only Synod's own code, and may not fit.
       Reflect.deleteProperty(error as Error, 'stack');
     }
-    error = host.copyThrown(error, `the error of ${kind} '${name}'`, bytesMax);
+    error = host.copyThrown(error, bytesMax);
     this.use(host.sizeOf(error));
     return { status: 'error', error, output: undefined };
   }

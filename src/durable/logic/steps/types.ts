@@ -142,8 +142,9 @@ export interface Steps<
    *
    * The code runs in the `AsyncLocalStorage` context in which the function has called `step`.
    *
-   * If a part of the step's error cannot be stored, Synod drops that part and warns, so that the error always
-   * reaches the function. Synod does so even with the system option `strictData`.
+   * If a part of the step's error cannot be stored, Synod drops that part, so that the error always reaches the
+   * function. In the result, an instance with `toJSON` or with only enumerable fields becomes plain data. Any other
+   * instance without a codec fails the actor with `SYNOD_DATA_LOSS`, which the function cannot catch.
    *
    * A result that does not fit into the actor rejects the step with `SYNOD_RECORD_TOO_LARGE`. Synod keeps 256 KiB
    * free for the steps that compensate for this error, and the result of each may use about half of the space

@@ -90,7 +90,7 @@ export class UnreceivedEvents {
           this.#host.deadLetter(this.#self, event, 'threw');
           result = {
             status: 'error',
-            error: this.#host.copyThrown(error, `the error of receive '${call.step.name}'`),
+            error: this.#host.copyThrown(error),
           };
         }
         this.list = this.list.toSpliced(index, 1);

@@ -71,7 +71,7 @@ export class Interceptor implements Interference, Transit {
 
   intercept({ machines, codecs }: UserCode, hasResources: boolean): Interception {
     this.#actors.noteMachines(machines);
-    this.#data = new UserData({ codecs, outgoing: { sent() {} }, warn() {} });
+    this.#data = new UserData({ codecs, outgoing: { sent() {} } });
     return {
       noteRoot: (key, root) => this.#actors.observe(key, root),
       noteReport: (key, report) => this.#actors.noteReport(key, report, this.#data),

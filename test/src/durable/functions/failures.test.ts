@@ -136,11 +136,10 @@ describe('a failed durable function', () => {
         expect(letters).to.deep.equal([{ event, reason: 'threw' }]);
       });
 
-  it('can catch a result that cannot be stored, which is not retried', async () => {
+  it('can catch the error of a getter in a result, which is not retried', async () => {
     const { ran, does } = recorder();
-    const { output } = await started(({ step }) =>
-      step('read', does('read', { id: Symbol() })).catch(String),
-    );
+    const result = Object.defineProperty({}, 'id', { enumerable: true, get: fails('unreadable') });
+    const { output } = await started(({ step }) => step('read', does('read', result)).catch(String));
     expect(await output()).to.contain("the result of step 'read'");
     expect(ran).to.deep.equal(['read']);
   });

@@ -58,24 +58,32 @@ describe('first mistakes with functions', () => {
     expect((await rejectionOf(actor.output())).message).to.include('has no `services`');
   });
 
-  for (const [fakes, warns] of [
+  for (const [fakes, fails] of [
     [['sendMail'], true],
     [['Emailsend'], true],
     [['sendEmail'], false],
     [['refund'], false],
     [['sendMail', 'sendEmail'], false],
+    [['resendEmail'], false],
+    [['part2'], false],
   ] as const)
-    it(`${warns ? 'warns' : 'does not warn'} of the fakes ${fakes} for the step sendEmail`, async () => {
-      const warnings: unknown[] = [];
-      const system = await createTestSystem({
+    it(`${fails ? 'fails before' : 'runs'} the step sendEmail with the fakes ${fakes}`, async () => {
+      const failures: unknown[] = [];
+      let realRuns = 0;
+      await using system = await createTestSystem({
         machines: {
-          order: fromSteps((steps: Steps) => steps.step('sendEmail', () => {})),
+          order: fromSteps(async (steps: Steps) => {
+            await steps.step('sendEmail', () => void realRuns++).catch(() => {});
+            await steps.step('resendEmail', () => {});
+            for (const part of [1, 2]) await steps.step(`part${part}`, () => {});
+          }),
         },
         provide: { order: { steps: Object.fromEntries(fakes.map((fake) => [fake, () => {}])) } },
-        onWarning: ({ code }) => warnings.push(code),
+        onActorFailed: (_, error) => void failures.push(Object(error).code),
       });
-      await (await system.start('order', { id: 'o' })).output();
-      await system.close();
-      expect(warnings).to.deep.equal(warns ? ['SYNOD_FAKE_UNUSED'] : []);
+      await system.start('order', { id: 'o' });
+      await system.advance(0);
+      expect(failures).to.deep.equal(fails ? ['SYNOD_FAKE_UNUSED'] : []);
+      if (fails) expect(realRuns).to.equal(0);
     });
 });

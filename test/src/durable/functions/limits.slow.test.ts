@@ -6,7 +6,7 @@ import { type Body, fails, recorder, started } from './harness.ts';
 const MIB = 1024 * 1024;
 
 describe('the error of a step', () => {
-  /** Returns what the function catches, before and after a crash, and the warnings. */
+  /** Returns what the function catches, before and after a crash. */
   async function caught(thrown: () => unknown, options?: object) {
     const errors = [];
     const { system, actor, warnings, failures } = await started(async ({ step, receive }) => {
@@ -22,10 +22,8 @@ describe('the error of a step', () => {
     expect(Object.getOwnPropertyNames(Object(errors[1]))).to.have.members(
       Object.getOwnPropertyNames(Object(errors[0])),
     );
-    return {
-      error: errors[1],
-      lost: warnings.map(({ message }) => /the error of step 'book'\S*/.exec(message)?.[0]),
-    };
+    expect(warnings).to.deep.equal([]);
+    return { error: errors[1] };
   }
 
   class ApiError extends Error {
@@ -43,26 +41,26 @@ describe('the error of a step', () => {
   };
   for (const strictData of [false, true]) {
     for (const [title, descriptor] of Object.entries(details))
-      it(`loses only ${title}, with a warning${strictData ? ', under strictData' : ''}`, async () => {
+      it(`loses only ${title}, with strictData: ${strictData}`, async () => {
         const create = () =>
           Object.defineProperty(Object.assign(new ApiError('no seat'), { status: 409 }), 'details', {
             enumerable: true,
             ...descriptor(),
           });
-        const { error, lost } = await caught(create, { strictData });
+        const { error } = await caught(create, { strictData });
         expect(error)
           .to.be.instanceOf(Error)
           .and.include({ name: 'ApiError', message: 'no seat', code: 'NO_SEAT', status: 409 });
-        expect(lost).to.deep.equal(["the error of step 'book'.details"]);
+        expect(error.details).to.equal(undefined);
       });
 
-    it(`loses its prototype without a warning${strictData ? ', under strictData' : ''}`, async () => {
+    it(`loses its prototype and keeps its properties, with strictData: ${strictData}`, async () => {
       const create = () =>
         Object.defineProperty(new ApiError('no seat', { cause: new ApiError('full') }), 'hidden', {
           value: 1,
         });
-      const { error, lost } = await caught(create, { strictData });
-      expect([error.code, error.cause.code, error.hidden, lost]).to.deep.equal(['NO_SEAT', 'NO_SEAT', 1, []]);
+      const { error } = await caught(create, { strictData });
+      expect([error.code, error.cause.code, error.hidden]).to.deep.equal(['NO_SEAT', 'NO_SEAT', 1]);
     });
   }
 
@@ -83,7 +81,7 @@ describe('the error of a step', () => {
     },
   }))
     it(`reaches the function if it is ${title}`, async () => {
-      expect((await caught(thrown)).lost).to.have.length(1);
+      expect((await caught(thrown)).error).not.to.equal(undefined);
     });
 
   it('keeps the rest of a large response, and the getters of its class', async () => {
@@ -108,25 +106,7 @@ describe('the error of a step', () => {
 
   it('stays what it is if it is plain data', async () => {
     for (const thrown of [undefined, null, 'down', { status: 503 }, [1, 2]])
-      expect(await caught(() => thrown)).to.deep.equal({ error: thrown, lost: [] });
-  });
-});
-
-describe('the warnings about a noisy result', () => {
-  it('end after ten, say so, and silence none about another result', async () => {
-    class Price {}
-    const prices = (count: number) =>
-      Object.fromEntries(Array.from({ length: count }, (_, index) => [`p${index}`, new Price()]));
-    const { output, warnings } = await started(async ({ step }) => {
-      await step('catalog', () => prices(300));
-      await step('offer', () => prices(1));
-    });
-    await output();
-    expect(warnings).to.have.length(11);
-    expect(warnings[9].message).to.contain(
-      "further such parts of the result of step 'catalog' are not reported",
-    );
-    expect(warnings[10].message).to.contain("the result of step 'offer'.p0");
+      expect(await caught(() => thrown)).to.deep.equal({ error: thrown });
   });
 });
 

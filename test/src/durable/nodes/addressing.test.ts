@@ -107,12 +107,17 @@ describe('fromRequest', () => {
         'refused',
         'SYNOD_UNHANDLED_REQUEST',
         'SYNOD_ACTOR_FAILED',
-        'SYNOD_DATA_LOSS',
+        'SYNOD_ACTOR_FAILED',
         'last words',
         'SYNOD_ACTOR_ENDED',
         'SYNOD_BAD_OPTION',
       ]);
-      expect(t.deadLetters).to.deep.equal(['echo: noActor', 'echoAndThrow: threw', 'refuse: ended']);
+      expect(t.deadLetters).to.deep.equal([
+        'echo: noActor',
+        'echoAndThrow: threw',
+        'echoSymbol: threw',
+        'refuse: ended',
+      ]);
       expect(t.watchers()).to.equal(0);
     });
 
@@ -141,8 +146,8 @@ describe('fromRequest', () => {
     expect([await t.results(), t.deadLetters, t.failures]).to.deep.equal([['current'], [], []]);
   });
 
-  it('rejects with errors that can be stored under strictData', async () => {
-    await using t = await open({ strictData: true });
+  it('rejects with errors that can be stored', async () => {
+    await using t = await open();
     await t.request({ type: 'echo', value: 1 }, 'missing');
     await t.request({ type: 'echoAndThrow' });
     await t.restart();

@@ -50,7 +50,7 @@ describe('operating an in-memory actor system', () => {
   });
 
   it('retries an actor with the values that its snapshot cannot hold', async () => {
-    await using world = await ShardWorld.start({ isDurable: false });
+    await using world = await ShardWorld.start({ isDurable: false, strictData: false });
     const actor = await world.until(world.system.start('closure', { id: 'a' }));
     failEffects();
     await world.until(rejectionOf(actor.ask({ type: 'act' })));
@@ -62,7 +62,7 @@ describe('operating an in-memory actor system', () => {
   });
 
   it('pauses an actor, acknowledges its events, and keeps the values that its snapshot cannot hold', async () => {
-    await using world = await ShardWorld.start({ isDurable: false });
+    await using world = await ShardWorld.start({ isDurable: false, strictData: false });
     const actor = await world.until(world.system.start('closure', { id: 'a' }));
     const names: string[] = [];
     effects.listener = (name) => names.push(name);

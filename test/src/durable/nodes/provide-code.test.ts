@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
-import { fromJob } from 'synod/actor';
+import { fromSteps, type Steps } from 'synod/actor';
+import { createTestSystem } from 'synod/testing';
 import {
   type AnyStateMachine,
   and,
@@ -12,7 +13,6 @@ import {
   raise,
   spawnChild,
 } from 'xstate';
-import { checkExports } from '../../../../src/durable/executor/definitions/check-exports.ts';
 import { packConfig, unpackConfig } from '../../../../src/durable/executor/module/config.ts';
 import { userCodeOf } from '../../../../src/durable/executor/module/machines-module.ts';
 import { provideCode } from '../../../../src/durable/executor/module/provide-code.ts';
@@ -72,22 +72,38 @@ describe('provideCode', () => {
     expect(signaturesOf(replaced.code.machines.get('parent'))).to.deep.equal(Array(4).fill('second'));
   });
 
-  it('warns of a copy of a child that keeps a placeholder', async () => {
-    const job = fromJob(() => {});
-    const warningsOf = async (src: AnyStateMachine, others = {}) => {
-      const module = userCodeOf({ child, job, parent: createMachine({ invoke: { src } }), ...others });
-      const provide = () => ({ ...signedBy('one')(), job: { services: {} } });
-      const provided = await provideCode(module, undefined, provide);
-      return checkExports(provided.code)
-        .map(({ code, message }) => `${code}: ${message}`)
-        .join();
-    };
+  it('provides for a copy of a child, except where the copy has its own implementation', async () => {
     const copy = child.provide({ delays: { soon: 1 } });
-    expect(await warningsOf(copy)).to.match(/^SYNOD_NOT_PROVIDED: .*parent.*child\.provide.*actions\.sign\./);
-    expect(await warningsOf(job.provide({}))).to.match(/job\.provide.*provided services\./);
-    expect(await warningsOf(copy, { copy })).to.equal('');
-    for (const src of [child, child.provide(signedBy('own')().child), job.provide({ services: {} })])
-      expect(await warningsOf(src)).to.equal('');
+    const copying = createMachine({
+      invoke: [
+        { id: 'copy', src: copy },
+        { id: 'own', src: child.provide(signedBy('own')().child) },
+      ],
+    });
+    await using system = await createTestSystem({ machines: { child, copying, provide: signedBy('one') } });
+    const { children } = await (await system.start('copying', { id: 'a' })).getSnapshot();
+    const signatures = ['copy', 'own'].map((id) => children[id]!.getSnapshot().context.by);
+    expect(signatures).to.deep.equal(['one', 'own']);
+  });
+
+  it('provides for a copy of a function, also after a restart', async () => {
+    const saved: unknown[] = [];
+    const saving = fromSteps(async (steps: Steps<unknown, never, { name: string }>) => {
+      await steps.sleep('wait', 1000);
+      saved.push(
+        await steps.step('first', () => 'stub'),
+        await steps.step('second', () => 'stub'),
+        steps.services.name,
+      );
+    });
+    const copying = createMachine({ invoke: { src: saving.provide({ steps: { first: () => 'own' } }) } });
+    const steps = { first: () => 'provided', second: () => 'provided' };
+    const provide = () => ({ saving: { steps, services: { name: 'pool' } } });
+    await using system = await createTestSystem({ machines: { saving, copying, provide } });
+    await system.start('copying', { id: 'a' });
+    await system.crash();
+    await system.advance(2000);
+    expect(saved).to.deep.equal(['own', 'provided', 'pool']);
   });
 
   it('accepts names that a machine uses without declaring them', async () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { assign, createMachine, enqueueActions, fromPromise, sendTo, setup } from 'xstate';
+import { assign, createMachine, fromPromise, sendTo, setup } from 'xstate';
 import {
   actorOf,
   fromRequest,
@@ -36,10 +36,6 @@ describe('a warning', () => {
 
   const child = setup({ actions: { sign() {} } }).createMachine({ entry: 'sign' });
   const provide = () => ({ child: { actions: { sign() {} } } });
-  const spawning = (logicOf: () => Any) =>
-    createMachine({
-      on: { go: { actions: enqueueActions(({ enqueue }) => enqueue.spawnChild(logicOf())) } },
-    });
   const sender = createMachine({
     on: { go: { actions: sendTo(({ self }) => actorOf(self, 'child', 'missing'), { type: 'note' }) } },
   });
@@ -59,18 +55,14 @@ describe('a warning', () => {
   });
 
   for (const [disruption, disrupt] of Object.entries(DISRUPTIONS)) {
-    for (const [what, code, parent] of [
-      ['a copy that a closure spawns', 'SYNOD_NOT_PROVIDED', spawning(() => child.provide({}))],
-      ['an event for a missing actor', 'SYNOD_DEAD_LETTER', sender],
-    ] as const)
-      it(`is given once for ${what}, after ${disruption}`, async () => {
-        const machines = { parent, child, provide };
-        await using system = await open(machines);
-        const actor = await system.start('parent', { id: 'a' });
-        await disrupt(system, machines);
-        for (const _ of [1, 2]) await actor.ask({ type: 'go' });
-        expect(countOf(code)).to.equal(1);
-      });
+    it(`is given once for an event for a missing actor, after ${disruption}`, async () => {
+      const machines = { parent: sender, child, provide };
+      await using system = await open(machines);
+      const actor = await system.start('parent', { id: 'a' });
+      await disrupt(system, machines);
+      for (const _ of [1, 2]) await actor.ask({ type: 'go' });
+      expect(countOf('SYNOD_DEAD_LETTER')).to.equal(1);
+    });
 
     it(`is given for a skip that ends a repeating delay, after ${disruption}`, async () => {
       await using system = await open({ repeating });
@@ -81,14 +73,6 @@ describe('a warning', () => {
       expect(codes).to.deep.equal(['SYNOD_DELAY_LOST']);
     });
   }
-
-  it('is not given for an exported child, nor again for a declared copy', async () => {
-    const invoking = createMachine({ invoke: { src: child.provide({}) } });
-    await using system = await open({ parent: spawning(() => child), invoking, child, provide });
-    await system.start('invoking', { id: 'a' });
-    await (await system.start('parent', { id: 'a' })).ask({ type: 'go' });
-    expect(codes).to.deep.equal(['SYNOD_NOT_PROVIDED']);
-  });
 
   it('is not given for a dead letter whose sender gets an error', async () => {
     const input = ({ self }: Any) => ({ to: actorOf(self, 'child', 'missing'), event: { type: 'note' } });

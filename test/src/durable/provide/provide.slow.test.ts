@@ -74,9 +74,6 @@ describe('config and provide', () => {
       const { children } = await parent.ask({ type: 'add' }, PATIENT);
       const counts = Object.entries(children).map(([id, child]) => [id, child!.getSnapshot().context.count]);
       expect(Object.fromEntries(counts)).to.deep.equal(expected);
-      // The helper is a copy, which replaces only one of the placeholders.
-      await until(() => warnings.length > 0);
-      expect(warnings.splice(0).map(({ code }) => code)).to.deep.equal(['SYNOD_NOT_PROVIDED']);
     }
     expect([...warnings, ...failures]).to.deep.equal([]);
   });

@@ -181,21 +181,17 @@ describe('the values in a call of a service', () => {
       expect(calls).to.deep.equal([]);
     });
 
-  it('can include other instances with a warning, unless strictData is set', async () => {
+  it('can include other instances only with `strictData: false`', async () => {
     const code = (query: Any) => query(new Literal(), new (class Empty {})());
-    const [lenient, strict] = [await called(code), await called(code, { strictData: true })];
-    expect(lenient.calls).to.deep.equal([[{ text: 'now()' }, {}]]);
-    expect(lenient.warnings[0].message).to.include('strictData');
+    const [lenient, strict] = [await called(code, { strictData: false }), await called(code)];
+    expect([lenient.calls, lenient.warnings]).to.deep.equal([[[{ text: 'now()' }, {}]], []]);
     expect([strict.result.code, strict.calls]).to.deep.equal([REFUSED, []]);
   });
 
-  it('only cause warnings for the instances in a result, even with strictData', async () => {
-    const rows = Object.assign(class Rows extends Array {}.of(new Marker()), { parse() {}, kind: Symbol() });
-    const { result, warnings } = await called(async (query) => [...(await query())], {
-      returns: rows,
-      strictData: true,
-    });
-    expect([result, warnings[0].code]).to.deep.equal([[{}], 'SYNOD_DATA_LOSS']);
+  it('become plain data in a result if they are instances with only enumerable fields', async () => {
+    const rows = Object.assign(class Rows extends Array {}.of(new Literal()), { parse() {} });
+    const { result, warnings } = await called(async (query) => [...(await query())], { returns: rows });
+    expect([result, warnings]).to.deep.equal([[{ text: 'now()' }], []]);
   });
 
   it('cause no second call if a codec cannot decode the result', async () => {
@@ -212,7 +208,7 @@ describe('the values in a call of a service', () => {
 
   it('keep the raw strings of a template, also inside an object', async () => {
     const fragment = (strings: TemplateStringsArray) => ({ strings });
-    const { calls } = await called((query) => query`a\n${fragment`\d`}`, { strictData: true });
+    const { calls } = await called((query) => query`a\n${fragment`\d`}`);
     const [strings, inner] = calls[0]!;
     expect([Object.values(strings), strings.raw, inner.strings.raw]).to.deep.equal([
       ['a\n', ''],
@@ -228,9 +224,7 @@ describe('the values in a call of a service', () => {
     }
     const create = () =>
       Object.defineProperty(new HttpError('503'), 'bad', { get: fails('bug'), enumerable: true });
-    const { calls, warnings } = await called((query) => query([create(), create(), create()]), {
-      strictData: true,
-    });
+    const { calls, warnings } = await called((query) => query([create(), create(), create()]));
     expect(calls[0]![0].map(({ message, config }: Any) => message + config.url)).to.deep.equal(
       Array(3).fill('503/hook'),
     );

@@ -42,7 +42,7 @@ const CLIENTS: Record<string, { open(url: string): unknown; close(db: Any): unkn
   },
 };
 
-describe('a database client as a service with strictData', () => {
+describe('a database client as a service', () => {
   const server = usePostgres();
 
   describe('on an executor thread', () => {
@@ -62,7 +62,6 @@ describe('a database client as a service with strictData', () => {
       system = await createActorSystem({
         machines,
         threads: 1,
-        strictData: true,
         services: { current, barrier() {} },
         onWarning() {},
       });

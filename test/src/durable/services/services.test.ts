@@ -111,7 +111,7 @@ describe('the services of a system', () => {
       await pool.call.apply(pool, ['own']),
       await pool.call('too'),
     ]);
-    expect([result, warnings[0].code]).to.deep.equal([[[1], 'own', 'too'], 'SYNOD_DATA_LOSS']);
+    expect([result, warnings]).to.deep.equal([[[1], 'own', 'too'], []]);
   });
 
   it('refuse to read a flag, and cause no retry if that error is wrapped', async () => {

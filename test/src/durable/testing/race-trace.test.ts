@@ -65,7 +65,7 @@ describe('the trace of a race', () => {
     const invariant = ({ machine }: { machine: Record<string, { value: unknown }> }) =>
       machine.a?.value !== 'over';
     using file = await traceOf(
-      testRaces({ machines: { machine }, invariant, runs: 1 }, async (system) => {
+      testRaces({ machines: { machine }, invariant, runs: 1, strictData: false }, async (system) => {
         await (await system.start('machine', { id: 'a' })).send({ type: 'go' });
       }),
     );

@@ -38,15 +38,11 @@ describeModes(
   { idleMs: 10, hasElections: true },
   ({ mode, harness }) => {
     const start = (id: string) => harness().system.start('vault', { id });
-    const lossesAt = (path: string) => harness().warningsWith('SYNOD_DATA_LOSS', path);
 
     const interruptions: Record<string, () => Promise<void>> = {
       'while the actor is in memory': async () => {},
       ...(mode !== 'in-memory' && {
         async 'after an eviction'() {
-          // The actors of other tests have lossy values, which keep them in memory.
-          for await (const { id } of harness().system.list())
-            if (!id.endsWith('after an eviction')) await harness().system.get('vault', id).delete(PATIENT);
           await harness().allEvicted();
         },
         'after a crash': () => harness().crashAndRestart(),
@@ -94,45 +90,17 @@ describeModes(
           expect(error).to.be.instanceOf(Error).with.property('message', 'invalid user');
           expect(error).to.have.deep.property('errors', { email: { kind: 'required' } });
         });
-
-        it('reports no data loss for values that are preserved', () => {
-          expect(lossesAt('').filter(({ message }) => !message.includes('lossy'))).to.deep.equal([]);
-        });
       });
 
-    it('warns once, with the path, about a function and a class instance in an event', async () => {
-      const vault = await start('events');
-      for (let round = 0; round < 3; round++)
-        await vault.ask({
-          type: 'put',
-          values: { lossyEvent: { callback: () => {}, distance: new Distance() } },
-        });
-      await until(() => lossesAt('values.lossyEvent.distance').length > 0);
-      expect(lossesAt('values.lossyEvent.callback')).to.have.length(1);
-      expect(lossesAt('values.lossyEvent.distance')).to.have.length(1);
-    });
-
-    it('rejects an event that contains a symbol with SYNOD_BAD_OPTION', async () => {
+    it('rejects an event that contains a symbol with SYNOD_DATA_LOSS', async () => {
       const vault = await start('symbol in an event');
       expect(await codeOf(vault.send({ type: 'put', values: { id: Symbol('id') } }))).to.equal(
-        'SYNOD_BAD_OPTION',
+        'SYNOD_DATA_LOSS',
       );
       expect((await vault.getSnapshot()).context.values).to.deep.equal({});
     });
 
     if (mode === 'in-memory') return;
-
-    for (const kind of ['function', 'instance'] as const)
-      it(`warns once, with the path, about a context value that cannot be stored: ${kind}`, async () => {
-        const name = `lossy_${kind}`;
-        for (const id of ['one', 'other'])
-          await (await start(`${id} ${kind}`)).ask({ type: 'make', kind, name });
-        // Warnings arrive in order, so a duplicate would arrive before the marker's warning.
-        await (await start(`marker ${kind}`)).ask({ type: 'make', kind, name: `lossyMarker_${kind}` });
-        await until(() => lossesAt(`lossyMarker_${kind}`).length > 0);
-        // Each process warns by itself.
-        expect(lossesAt(`context.values.${name}`)).to.have.lengthOf.within(1, mode === 'postgres' ? 2 : 1);
-      });
 
     it('fails an actor with SYNOD_DATA_LOSS and the path if its context contains a symbol', async () => {
       const vault = await start('symbol');
@@ -145,7 +113,7 @@ describeModes(
   },
 );
 
-describeModes('values in actors with strictData', ['durable'], { strictData: true }, ({ harness }) => {
+describeModes('values that cannot be stored', ['in-memory', 'durable'], {}, ({ harness }) => {
   const start = (id: string) => harness().system.start('vault', { id });
 
   it('rejects a call whose event or input would lose a value, and names the path', async () => {

@@ -68,6 +68,11 @@ export class StepAttempts extends ChildReference<Attempts> {
     return attempt;
   }
 
+  /** See {@link Attempt.failActor}. */
+  failActor(error: Error): void {
+    this.#attempt?.failActor(error);
+  }
+
   /** The name of the step, once it has its code. */
   get name(): string | undefined {
     return this.#code?.name;

@@ -91,8 +91,8 @@ export function codeOf(
         describeError(error).code !== 'SYNOD_BAD_STEP' && policy.retryIf(error, attempt),
     },
     toStored: {
-      output: (output) => copy(output, `the result of step '${name}'`),
-      error: (error) => host.copyThrown(error, `the error of step '${name}'`),
+      output: (output) => copy(output, `the result of step '${name}'`, true),
+      error: (error) => host.copyThrown(error),
     },
   };
 }

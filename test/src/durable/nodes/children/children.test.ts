@@ -175,7 +175,11 @@ describe('children across evictions and restarts', () => {
       entry: spawnChild('counter', { id: 'child' }),
       on: { go: { actions: [forwardTo('child'), assign(() => ({ unreadable })) as never] } },
     });
-    await using t = await run(machine, { supervision: { restartsMax: 1 }, onActorFailed: ignore });
+    await using t = await run(machine, {
+      supervision: { restartsMax: 1 },
+      onActorFailed: ignore,
+      strictData: false,
+    });
     await t.actor.send({ type: 'go' });
     await t.system.advance(1000);
     expect((await t.actor.ask({ type: 'look' })).children.child!.getSnapshot().context).to.equal(0);
@@ -304,10 +308,13 @@ describe('parts of an actor that cannot be saved', () => {
     expect(await t.isEvicted()).to.equal(true);
   });
 
-  it('keeps a context with a function in memory, until `inMemoryMax` is exceeded', async () => {
-    await using t = await run(createMachine({ context: { callback: ignore } }), { inMemoryMax: 2 });
+  it('keeps a context with a function in memory under `strictData: false`, until `inMemoryMax` is exceeded', async () => {
+    await using t = await run(createMachine({ context: { callback: ignore } }), {
+      inMemoryMax: 2,
+      strictData: false,
+    });
     expect(await t.isEvicted()).to.equal(false);
-    expect(t.warnings).to.deep.equal(['SYNOD_DATA_LOSS']);
+    expect(t.warnings).to.deep.equal([]);
     for (const id of ['b', 'c']) await t.system.start('machine', { id });
     expect(await t.isEvicted()).to.equal(true);
   });

@@ -160,7 +160,7 @@ describe('DataCodec', () => {
       const shared = {};
       const { back: restored, losses } = roundTrip({ items: [value, shared, shared] });
       deepStrictEqual(
-        losses.map(({ part: _, ...loss }) => loss),
+        losses.map(({ part: _, lacks: __, ...loss }) => loss),
         [{ path: ['items', 0], what, becomes, wasAccepted: what !== 'a symbol' }],
       );
       deepStrictEqual(restored, { items: [expected, {}, {}] });

@@ -37,12 +37,11 @@ describe('actor.request', () => {
         expect(await world.until(rejectionOf(desk.request({ type: 'refuse' })))).to.be.instanceOf(RangeError);
         const codes = [
           world.system.get('desk', 'absent').request({ type: 'count' }),
-          ...['unknown', 'symbol', 'wait', 'replyAndThrow', 'count'].map((type) => desk.request({ type })),
+          ...['unknown', 'wait', 'replyAndThrow', 'count'].map((type) => desk.request({ type })),
         ].map(codeOf);
         expect(await world.until(Promise.all(codes))).to.deep.equal([
           'SYNOD_NO_SUCH_ACTOR',
           'SYNOD_UNHANDLED_REQUEST',
-          'SYNOD_DATA_LOSS',
           ...Array(3).fill('SYNOD_ACTOR_FAILED'),
         ]);
       });
@@ -102,14 +101,12 @@ describe('actor.request', () => {
     expect(world.recordsIn('reply')).to.equal(0);
   });
 
-  it('names the missing reply in a timeout, and the reply in a warning', async () => {
-    const warnings: Error[] = [];
-    await using test = await withDesk({ onWarning: (warning) => warnings.push(warning) });
-    const calls = ['wait', 'symbol'].map((type) =>
-      rejectionOf(test.desk.request({ type }, { timeoutMs: 500 })),
-    );
-    const [timeout] = await test.world.until(Promise.all(calls));
-    expect(timeout!.message).to.contain('has not replied');
-    expect(warnings[0]!.message).to.contain('reply is a symbol');
+  it('names the missing reply in a timeout, and fails an actor whose reply cannot be stored', async () => {
+    await using test = await withDesk({});
+    const errorOf = (type: string) =>
+      test.world.until(rejectionOf(test.desk.request({ type }, { timeoutMs: 500 })));
+    expect((await errorOf('wait')).message).to.contain('has not replied');
+    expect((await errorOf('symbol')).message).to.contain('reply is a symbol');
+    expect((await test.world.until(test.desk.describe())).status).to.equal('error');
   });
 });

@@ -74,7 +74,7 @@ export const DEPLOY_BUGS: readonly ActorBug[] = [
     settings,
     async plant() {
       const prototype = await prototypeOf<Outbox>('executor/activation/outbox', 'Outbox');
-      const data = new UserData({ codecs: undefined, outgoing: { sent() {} }, warn() {} });
+      const data = new UserData({ codecs: undefined, outgoing: { sent() {} } });
       const { report } = prototype;
       return patch(prototype, {
         report(this: Outbox, original) {

@@ -1,0 +1,218 @@
+import { expect } from 'chai';
+import { assign, createMachine, fromPromise, sendTo } from 'xstate';
+import { actorOf, idempotencyKey, withRetry } from '../../../../src/durable/logic/index.ts';
+import { createTestSystem } from '../../../../src/durable/testing/index.ts';
+import { codeOf } from '../../../errors.ts';
+import { type Any, started } from './harness.ts';
+
+class Money {
+  readonly currency = 'EUR';
+  readonly #cents = 900;
+  toCents(): number {
+    return this.#cents;
+  }
+}
+class Row {
+  readonly id = 1;
+  readonly reload = (): void => {};
+}
+class Price extends Money {
+  toJSON(): number {
+    return this.toCents();
+  }
+}
+class Total extends Row {
+  get cents(): number {
+    return 900;
+  }
+}
+class CardError extends Error {
+  readonly amount = new Money();
+}
+
+const codecs = {
+  money: { test: (value: unknown) => value instanceof Money, encode: () => 0, decode: () => new Money() },
+};
+const SUPERVISED = { supervision: { restartsMax: 3, backOffMs: 1 } };
+const codesOf = (failures: Any[]): string[] => failures.map(({ code }) => code);
+
+describe('the result of a step', () => {
+  it('becomes plain data if an instance has toJSON, or only enumerable fields', async () => {
+    class Rows extends Array {
+      get command(): string {
+        return 'SELECT';
+      }
+    }
+    const rows = Object.defineProperty(Rows.of(new Row()), 'count', { value: 1 });
+    const { output, warnings } = await started(async ({ step }) => {
+      const result: Any = await step('read', () => ({ price: new Price(), rows }));
+      return [result.price, result.rows[0], result.rows.count, result.rows.command, new Price()];
+    });
+    expect(await output()).to.deep.equal([900, { id: 1, reload: undefined }, 1, 'SELECT', 900]);
+    expect(warnings).to.deep.equal([]);
+  });
+
+  for (const [title, value] of Object.entries({
+    'an instance with a private field': new Money(),
+    'an instance with a getter': new Total(),
+    'an instance with a non-enumerable field': Object.defineProperty(new Row(), 'cents', { value: 900 }),
+    'a private field within a row': Object.assign(new Row(), { price: new Money() }),
+    'a subclass of Map': new (class Basket extends Map {})(),
+    'a Response': new Response(),
+    'a function': { run() {} },
+    'a symbol': { id: Symbol() },
+  }))
+    it(`fails the actor, without \`catch\`, another attempt or a restart, if it is ${title}`, async () => {
+      let runs = 0;
+      const { system, failures, actor } = await started(
+        ({ step }) => step('charge', () => ++runs && value).catch(() => 'declined'),
+        SUPERVISED,
+      );
+      await system.advance(60_000);
+      expect([codesOf(failures), runs]).to.deep.equal([['SYNOD_DATA_LOSS'], 1]);
+      expect(failures[0].message).to.include("the result of step 'charge'");
+      expect((await actor.describe()).status).to.equal('error');
+    });
+
+  for (const source of ['the step', 'a service'])
+    it(`is asked for again with the same key after a codec is added, if it comes from ${source}`, async () => {
+      const keys: string[] = [];
+      const caught: unknown[] = [];
+      const body = async ({ step, services }: Any) => {
+        const money = await step('charge', async ({ idempotencyKey }: Any) => {
+          keys.push(idempotencyKey);
+          return source === 'the step' ? new Money() : services.charge().catch(caught.push.bind(caught));
+        });
+        return money.toCents();
+      };
+      const services = { charge: () => new Money() };
+      const { system, actor, failures, deploy, output } = await started(body, { services });
+      await system.crash();
+      expect([codesOf(failures).at(-1), caught]).to.deep.equal(['SYNOD_DATA_LOSS', []]);
+      await deploy(body, undefined, { codecs });
+      await actor.retry();
+      expect(await output()).to.equal(900);
+      expect(keys).to.deep.equal([keys[0], keys[0]]);
+    });
+
+  it('can be skipped if it cannot be stored', async () => {
+    const { actor, output } = await started(async ({ step }) => [await step('charge', () => new Money())]);
+    await actor.retry({ skip: true });
+    expect(await output()).to.deep.equal([undefined]);
+  });
+
+  it('does not keep a cancelled function from its cleanup if it cannot be stored', async () => {
+    const charge = Promise.withResolvers();
+    const { actor, output } = await started(
+      ({ step }) => step('charge', () => charge.promise).catch((error) => error.outcome),
+      { realWaitMs: 1 },
+    );
+    await actor.cancel();
+    charge.resolve(new Money());
+    expect(await output()).to.equal('unknown');
+  });
+
+  it('becomes a plain copy with `strictData: false`', async () => {
+    const { output, warnings } = await started(({ step }) => step('charge', () => new Money()), {
+      strictData: false,
+    });
+    expect([await output(), warnings]).to.deep.equal([{ currency: 'EUR' }, []]);
+  });
+});
+
+describe('the ending of a promise', () => {
+  async function invoking(src: Any, options: object = {}) {
+    const keep = assign({ kept: ({ event }: Any) => event.output ?? event.error });
+    const machine = createMachine({
+      initial: 'paying',
+      states: {
+        paying: {
+          invoke: {
+            src,
+            onDone: { target: 'paid', actions: keep },
+            onError: { target: 'declined', actions: keep },
+          },
+        },
+        paid: {},
+        declined: {},
+      },
+    } as Any);
+    const failures: Any[] = [];
+    const system: Any = await createTestSystem({
+      machines: { machine },
+      onActorFailed: (_, error) => void failures.push(error),
+      ...options,
+    });
+    const actor = await system.start('machine', { id: 'a' });
+    await system.advance(60_000);
+    return { system, actor, failures, machine };
+  }
+
+  for (const [title, wrap] of Object.entries<(logic: Any) => Any>({
+    fromPromise: (logic) => logic,
+    withRetry: (logic) => withRetry(logic, { attemptsMax: 2 }),
+  })) {
+    it(`gives the context a plain copy of a row, with ${title}`, async () => {
+      const { actor } = await invoking(wrap(fromPromise(async () => [new Price(), new Row()])));
+      const { value, context } = await actor.getSnapshot();
+      expect([value, context.kept]).to.deep.equal(['paid', [900, { id: 1, reload: undefined }]]);
+    });
+
+    it(`fails the actor unseen by \`onError\`, and keeps its key for a retry, with ${title}`, async () => {
+      const keys: string[] = [];
+      const src = wrap(fromPromise(async ({ self }) => keys.push(idempotencyKey(self)) && new Money()));
+      const { system, actor, failures, machine } = await invoking(src, SUPERVISED);
+      expect(codesOf(failures)).to.deep.equal(['SYNOD_DATA_LOSS']);
+      await system.deploy({ machines: { machine, codecs } });
+      await actor.retry();
+      await system.advance(0);
+      expect((await actor.getSnapshot()).context.kept.toCents()).to.equal(900);
+      expect(keys).to.deep.equal([keys[0], keys[0]]);
+    });
+
+    it(`reaches \`onError\` and the context whatever the error is, with ${title}`, async () => {
+      for (const [error, expected] of [
+        [new CardError('declined', { cause: new Money() }), { message: 'declined' }],
+        [new Response('', { status: 402 }), { status: 402 }],
+      ]) {
+        const { actor } = await invoking(wrap(fromPromise(() => Promise.reject(error))));
+        const { value, context } = await actor.getSnapshot();
+        expect(value).to.equal('declined');
+        expect(context.kept).to.include(expected);
+      }
+    });
+  }
+});
+
+describe('an instance outside a result', () => {
+  it('makes a call reject', async () => {
+    const { actor } = await started(({ receive }) => receive('go', { type: 'go' }));
+    expect(await codeOf(actor.send({ type: 'go', row: new Row() }))).to.equal('SYNOD_DATA_LOSS');
+  });
+
+  it('fails a function unseen by `catch` if it is its state', async () => {
+    const { failures } = await started(async ({ setState, sleep }) => {
+      try {
+        setState(new Row());
+        await sleep('later', 1000);
+      } catch {}
+    });
+    expect(codesOf(failures)).to.deep.equal(['SYNOD_DATA_LOSS']);
+  });
+
+  it('fails the sender of an event, which a retry then delivers', async () => {
+    const sender = createMachine({
+      on: {
+        go: { actions: sendTo(({ self }) => actorOf(self, 'run', '1'), { type: 'pay', money: new Money() }) },
+      },
+    });
+    const body = async ({ receive }: Any) => (await receive('pay', { type: 'pay' })).money.toCents();
+    const { system, failures, deploy, output } = await started(body, { machines: { sender } });
+    const actor = await system.start('sender', { id: 's' });
+    await actor.send({ type: 'go' });
+    expect(codesOf(failures)).to.deep.equal(['SYNOD_DATA_LOSS']);
+    await deploy(body, undefined, { codecs });
+    await actor.retry();
+    expect(await output()).to.equal(900);
+  });
+});
