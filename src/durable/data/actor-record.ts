@@ -65,7 +65,7 @@ export interface ActorRecord {
   readonly watchers: Watcher[];
   /** The operation that made the actor fail permanently, if any. `retry` repeats it. */
   failedOperation?: MachineOperation | undefined;
-  /** The responses and the cancellation that a failed actor receives after its retry. */
+  /** The responses and the cancellation that a failed actor of older data receives after its retry. */
   heldResponses?: readonly (EventOperation | EndOperation)[] | undefined;
   /** Undefined until the actor has emitted an event under the `emitted` option. */
   emitted?: EventLog | undefined;

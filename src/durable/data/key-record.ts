@@ -18,6 +18,8 @@ export interface KeyRecord extends Pick<KeyedOperation, 'machine' | 'id' | 'dige
   readonly reply?: Reply | undefined;
   /** Set only if the actor was erased. It replaces the machine and the id. See {@link placementOf}. */
   readonly placement?: number | undefined;
+  /** Set if the event has become a dead letter. The record then only serves the callers that have lost their reply. */
+  readonly isFree?: true | undefined;
 }
 
 export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
@@ -29,6 +31,7 @@ export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
   sinceMs: PLAIN,
   reply: REPLY,
   placement: PLAIN,
+  isFree: PLAIN,
 });
 
 /** Returns the number whose remainder selects the shard of a key, however many shards there are. */

@@ -10,7 +10,7 @@ import { operationFormat } from './operations.ts';
  *
  * - `noActor`: the target actor or child does not exist.
  * - `ended`: the actor had reached a final state.
- * - `failed`: the actor had failed permanently.
+ * - `failed`: the actor had failed permanently, and either the sender received that error or the actor was deleted.
  * - `stopped`: the actor was stopped.
  * - `threw`: the event made the machine throw.
  * - `full`: the actor's mailbox was full.

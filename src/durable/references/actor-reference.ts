@@ -175,8 +175,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Sends an event and resolves with the actor's snapshot immediately after it has processed that event.
    * Rejects for the same reasons as {@link send}.
    *
-   * @throws ActorFailedError if the event makes the machine throw. The transition is rolled back, and the event is
-   * not retried.
+   * @throws ActorFailedError if the event makes the machine throw. The transition is rolled back, and only
+   * {@link retry} processes the event again.
    *
    * @example
    * const snapshot = await order.ask({ type: 'pay', card: '4242' });
@@ -489,7 +489,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
 
   /**
    * Resumes a failed actor from its last good snapshot, and processes the event that has failed again. With
-   * `skip`, drops that event instead. Resolves when the actor is running again.
+   * `skip`, drops that event instead. The actor then continues with its mailbox. Resolves when it is running again.
    *
    * @throws ActorFailedError if the event fails again. The actor can then be retried again.
    * @throws CannotRetryError if the actor has not failed, or has no snapshot from which to continue.

@@ -22,7 +22,7 @@ export interface EventOperation extends Checkable {
    * shard adds a `requester` when it passes the operation to an executor.
    */
   readonly wantsResponse?: true | undefined;
-  /** The `keyPath` that receives the outcome of processing the event. */
+  /** The `keyPath` that receives the outcome of processing an `ask`. For other kinds, it is only freed by a dead letter. */
   readonly receiptPath?: ChildPath | undefined;
   /** Set for `cancel()`, whose caller waits for the macrostep only as long as nothing blocks the actor. */
   readonly isImpatient?: true | undefined;
@@ -83,4 +83,15 @@ export function reopeningOf({ machine, id, path }: Watcher): EventOperation {
 
 export function isReopening({ path }: EventOperation | EndOperation): boolean {
   return path[1] === REOPEN;
+}
+
+const FREE = 'free';
+
+/** Returns the operation that lets the idempotency key of a `keyPath` deliver an event again. */
+export function freeingOf({ machine, id, path }: Watcher): EventOperation {
+  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, FREE] };
+}
+
+export function isFreeing({ path }: EventOperation | EndOperation): boolean {
+  return path[1] === FREE;
 }

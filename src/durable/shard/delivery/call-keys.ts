@@ -11,7 +11,12 @@ import {
   type Watcher,
 } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
-import { type EndOperation, type EventOperation, isReopening } from '../../messages/operations/event.ts';
+import {
+  type EndOperation,
+  type EventOperation,
+  isFreeing,
+  isReopening,
+} from '../../messages/operations/event.ts';
 import type { KeyedOperation } from '../../messages/operations/keyed.ts';
 import { detached, type Operation, withTrace } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
@@ -39,7 +44,8 @@ interface CallKeysOptions extends SweeperOptions {
  * The event belongs to the key, and not to a caller: its outcome is sent to a {@link keyPath}, and stored with the key. All
  * callers, including the first, wait for the key. The outcome is therefore kept even if no caller is left.
  *
- * The failure of the actor is the only outcome that is not final, because a retry can still lead to a reply.
+ * The failure of the actor is the only outcome that is not final, because a retry can still lead to a reply. An event
+ * that becomes a dead letter frees its key for another call.
  */
 export class CallKeys {
   readonly #options: CallKeysOptions;
@@ -73,6 +79,7 @@ export class CallKeys {
       return this.#options.keyRecords.isFull ? 'keysFull' : undefined;
     }
     if (record.placement !== undefined) return awaits === 'response' ? 'stopped' : 'accepted';
+    if (record.isFree && !isRepeated) return undefined;
     if (record.digest !== digest) {
       if (caller === undefined) this.#options.notices.deadLetter(eventOf(operation), 'conflict');
       return 'conflict';
@@ -84,16 +91,15 @@ export class CallKeys {
   /** Stores a free key. Returns the event that the same commit must queue, and the result of the call. */
   take(operation: KeyedOperation, caller: Caller | undefined): { event: EventOperation; result: Result } {
     const { machine, id, hash, digest, awaits } = operation;
-    const acceptedMs = Math.floor(this.#options.clock.timeMs());
-    const record = { machine, id, digest, awaits, acceptedMs, sinceMs: acceptedMs };
-    this.#keep(hash, record, undefined);
+    const freed = this.#options.keyRecords.get(hash);
+    const sinceMs = Math.floor(this.#options.clock.timeMs());
+    // A late outcome of the call that has freed the key must not count for this one.
+    const acceptedMs = Math.max(sinceMs, (freed?.acceptedMs ?? -1) + 1);
+    const record = { machine, id, digest, awaits, acceptedMs, sinceMs };
+    this.#keep(hash, record, freed?.sinceMs);
     const watcher = watcherOf(hash, record);
     const address = awaits === 'response' ? { requester: watcher } : { receiptPath: watcher.path };
-    const event = eventOf(operation);
-    return {
-      event: awaits === 'acceptance' ? event : { ...event, ...address },
-      result: this.#resultOf(hash, record, caller),
-    };
+    return { event: { ...eventOf(operation), ...address }, result: this.#resultOf(hash, record, caller) };
   }
 
   /** Stores the first outcome that arrives for a key, and passes it to the callers. Ignores later ones. */
@@ -104,7 +110,12 @@ export class CallKeys {
       this.#reopen({ hash, acceptedMs }, record, operation);
       return;
     }
-    if (record?.acceptedMs !== acceptedMs || !isPending(record)) return;
+    if (record?.acceptedMs !== acceptedMs) return;
+    if (isFreeing(operation)) {
+      keyRecords.set(hash, { ...record, isFree: true }, record.sinceMs);
+      return;
+    }
+    if (!isPending(record)) return;
     const reply = replyOf(detached(operation));
     keyRecords.set(hash, { ...record, reply }, record.sinceMs);
     this.#endWait(hash, record, reply);

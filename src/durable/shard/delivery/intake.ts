@@ -302,6 +302,7 @@ export class Intake {
    */
   #overdueUntilMs({ state, record, active }: ManagedActor): number | undefined {
     const { durability, clock } = this.#options;
+    if (state === 'failed') return clock.timeMs();
     if (!durability.evicts || record?.snapshot === undefined) return undefined;
     if (state === 'evicted' || state === 'unreadable' || record.isPaused) return clock.timeMs();
     if (active === undefined) return undefined;

@@ -5,21 +5,13 @@ import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { State } from '../../messages/executor-messages.ts';
 import type { EventOperation } from '../../messages/operations/event.ts';
 import type { StartOperation } from '../../messages/operations/start.ts';
-import {
-  detached,
-  isBarrier,
-  isEvent,
-  isForMachine,
-  type Kind,
-  type Operation,
-  roleOf,
-} from '../../messages/operations.ts';
+import { isBarrier, isForMachine, type Kind, type Operation, roleOf } from '../../messages/operations.ts';
 import { type Activations, isRepeatedRequest } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
-import { endRetry, holdCancel, holdResponse } from '../mailboxes/retries.ts';
+import { endRetry, isKeptForRetry } from '../mailboxes/retries.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import { snapshotReplyOf } from '../responses/stored-replies.ts';
@@ -121,17 +113,16 @@ export class Runner {
       record!.hasParkedCancel = true;
       this.#options.directory.noteChanged(actor);
       // Only a function has a capacity. A statechart may be in another state by the time of the event.
-      if (record!.capacity !== undefined) this.#options.watchers.cancelCallees(actor);
+      if (record!.capacity !== undefined || state === 'failed') this.#options.watchers.cancelCallees(actor);
     }
     const isAtExecutor = state === 'loading' || (state === 'running' && !isPaused) || state === 'stopping';
     if (isAtExecutor && actor.mailbox.length > 0) this.busy.add(actor);
     else this.busy.delete(actor);
   }
 
-  /** Removes an entry from the mailbox and replies to its caller. Only a control entry need not be the first. */
+  /** Removes an entry from the mailbox and replies to its caller. */
   complete(actor: ManagedActor, reply: Reply, entry: Entry = actor.mailbox.at(0)!): Entry {
-    if (entry === actor.mailbox.at(0)) actor.mailbox.shift();
-    else actor.rearrange((entries) => entries.filter((other) => other !== entry));
+    actor.mailbox.remove(entry);
     if (actor.mailbox.length === 0) this.busy.delete(actor);
     this.#options.mailboxes.finish(entry, reply);
     if (actor.record?.hasParkedCancel && !actor.isCancelQueued) {
@@ -143,36 +134,31 @@ export class Runner {
     return entry;
   }
 
-  /**
-   * Removes the first entry from the mailbox without processing it, and records a dead letter if it is an
-   * event.
-   */
-  discard(actor: ManagedActor, reason: DiscardReason): void {
-    const { operation, retry, caller } = actor.mailbox.at(0)!;
+  /** Removes an entry from the mailbox without processing it, and records a dead letter if it is an event. */
+  discard(actor: ManagedActor, reason: DiscardReason, entry: Entry = actor.mailbox.at(0)!): void {
+    const { operation, retry, caller } = entry;
     this.reject(actor, operation, reason, caller !== undefined);
     const rejection: Reply =
       reason === 'failed' ? { kind: reason, error: actor.record?.error } : { kind: reason };
     // A retry has succeeded if the corrected machine no longer has the receiver of the event.
-    this.complete(actor, operation.kind === 'start' || retry !== undefined ? null : rejection);
+    this.complete(actor, operation.kind === 'start' || retry !== undefined ? null : rejection, entry);
   }
 
-  /** Records a dead letter for an operation that will not be processed, and notifies its requester. */
+  /** Records a dead letter for an operation that will not be processed, notifies its requester, and frees its key. */
   reject(
     actor: ManagedActor | undefined,
     operation: Operation,
     reason: DiscardReason | 'full' | 'rejected',
     hasCaller = false,
   ): void {
-    const { directory, notices, watchers } = this.#options;
+    const { notices, watchers } = this.#options;
     // A dead letter of the kind `post` notifies the clients that no caller has received the error.
     const letter: Operation =
       operation.kind === 'send' && !hasCaller ? { ...operation, kind: 'post' } : operation;
-    if (reason === 'failed' && isEvent(operation)) holdResponse(directory, actor!, detached(operation));
-    if (reason === 'failed' && !hasCaller && isCancel(operation))
-      holdCancel(this.#options, actor!, operation as EventOperation);
-    else if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(letter, reason);
+    if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(letter, reason);
     const error = reason === 'failed' ? actor!.record!.error : undefined;
     if (reason !== 'full' && reason !== 'rejected') watchers.rejectRequest(operation, reason, error);
+    watchers.freeKey(operation);
   }
 
   /**
@@ -182,9 +168,11 @@ export class Runner {
   rejectWaiting(actor: ManagedActor): void {
     const head = actor.mailbox.at(0);
     if (head?.operation.kind === 'start') this.#options.mailboxes.acknowledge(head);
-    for (const entry of actor.extract(isStop, (entry) => isAwaited(entry) && !isControl(entry)))
+    for (const entry of actor.extract(isStop, (entry) => isAwaited(entry) && !isControl(entry))) {
       if (roleOf(entry.operation) === 'observer') this.#observe(actor, entry);
       else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.error });
+      this.#options.watchers.freeKey(entry.operation);
+    }
   }
 
   /** Responds to the callers that need not wait until a paused actor continues. */
@@ -231,6 +219,7 @@ export class Runner {
     const { state } = actor;
     const { operation } = head;
     if (state === 'loading' || state === 'stopping') return false;
+    if (state === 'failed') return this.#handleFailed(actor);
     if (isBarrier(operation)) return this.#handleBarrier(actor, head);
     if (actor.isBlocked) return this.#handleBlocked(actor, head);
     if (!isForMachine(operation)) return this.#handleObserver(actor, head);
@@ -241,7 +230,7 @@ export class Runner {
     } else if (state === 'absent' && operation.kind === 'start') {
       this.#start(actor, operation, head);
     } else {
-      this.discard(actor, state === 'absent' ? 'noActor' : state === 'done' ? 'ended' : 'failed');
+      this.discard(actor, state === 'absent' ? 'noActor' : 'ended');
     }
     return true;
   }
@@ -267,6 +256,42 @@ export class Runner {
     if (isForMachine(operation)) this.discard(actor, 'stopped');
     else this.#observe(actor, actor.mailbox.shift());
     return true;
+  }
+
+  /**
+   * Handles the first entry that a failed actor has not set aside for its retry. That entry overtakes the kept ones,
+   * except for a `stop`, which turns them into dead letters.
+   */
+  #handleFailed(actor: ManagedActor): boolean {
+    const { mailbox } = actor;
+    const entry = mailbox.at(mailbox.dispatched);
+    if (entry === undefined) return false;
+    const { operation } = entry;
+    if (isStop(entry)) {
+      while (mailbox.at(0) !== entry) this.discard(actor, 'failed');
+      return this.#handleBarrier(actor, entry);
+    }
+    if (isBarrier(operation)) {
+      actor.rearrange((entries) => [entry, ...entries.filter((other) => other !== entry)]);
+      return this.#handleBarrier(actor, entry);
+    }
+    if (!isForMachine(operation)) this.#observe(actor, mailbox.remove(entry));
+    else if (isKeptForRetry(entry)) this.#keepForRetry(actor, entry);
+    else this.discard(actor, 'failed', entry);
+    return true;
+  }
+
+  /** Leaves an entry in the mailbox of a failed actor, and reports the failure to the senders that wait for its outcome. */
+  #keepForRetry(actor: ManagedActor, entry: Entry): void {
+    const { mailboxes, watchers } = this.#options;
+    const { operation } = entry;
+    if (operation.kind === 'post' && operation.requester !== undefined) {
+      watchers.rejectRequest(operation, 'failed', actor.error);
+      actor.mailbox.replace(entry, { ...operation, requester: undefined, isRepeated: undefined });
+      mailboxes.update(entry);
+    }
+    watchers.failKey(operation, actor.error!);
+    actor.mailbox.noteDispatched();
   }
 
   #handleObserver(actor: ManagedActor, head: Entry): boolean {
@@ -324,6 +349,13 @@ export class Runner {
         // No macrostep will follow to store the tentative ones.
         mailboxes.confirm();
         return;
+      case 'keepMailbox':
+        mailboxes.confirm();
+        actor.mailbox.noteFailure();
+        // A statechart has not passed on a cancellation that was waiting while it could still run.
+        if (actor.record!.hasParkedCancel && actor.record!.capacity === undefined)
+          watchers.cancelCallees(actor);
+        return;
       case 'settlePause':
         // A failure since the pause has set a due time, and the index of older data may lack the pause.
         if (actor.record!.dueMs !== undefined || actor.summary?.status !== 'paused')
@@ -356,6 +388,7 @@ export class Runner {
         return;
       case 'remove':
         watchers.announceRemoval(actor);
+        watchers.freeKeyOfThrown(actor.record!.failedOperation);
         streams.publish(actor.name, { kind: 'stopped' });
         monitor.noteStopped(actor);
         directory.remove(actor);

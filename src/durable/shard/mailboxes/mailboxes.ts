@@ -122,7 +122,7 @@ export class Mailboxes {
   }
 
   /**
-   * Moves the entries of an unreadable or paused actor out of memory once they are on disk. Other actors can send to
+   * Moves the entries of an unreadable, failed or paused actor out of memory once they are on disk. Other actors can send to
    * such an actor for as long as it stays so, and therefore only the sequence numbers are kept.
    * @param noteChanged Called if the record has changed, which keeps track of the room that the entries take in a function.
    */
@@ -157,8 +157,9 @@ export class Mailboxes {
     // An actor without a snapshot needs its `start` entry to finish loading.
     const isUndecided = (state === 'evicted' || state === 'loading') && actor.hasSnapshot;
     if (parked === undefined) return true;
-    const staysParked = (isUndecided || isParkable(actor)) && !mailbox.hasStopOrControl;
-    if (staysParked) return true;
+    const isNeededByFailed = state === 'failed' && (mailbox.retries > 0 || mailbox.wasParkedAtFailure);
+    const isNeeded = mailbox.hasStopOrControl || isNeededByFailed;
+    if ((isUndecided || isParkable(actor)) && !isNeeded) return true;
     const probe = (): void => entries.probe(parked);
     if (!reads.isReady(probe)) {
       mailbox.beginUnparking();
@@ -182,7 +183,7 @@ export class Mailboxes {
 
 /** Subscriptions are not stored, and wait in the mailbox of a paused actor that has no snapshot. */
 function isParkable({ state, hasSnapshot }: ManagedActor): boolean {
-  return state === 'unreadable' || (state === 'paused' && hasSnapshot);
+  return state === 'unreadable' || state === 'failed' || (state === 'paused' && hasSnapshot);
 }
 
 /** Returns the operation that reports whether an event was processed, in the form of an empty response or a rejection. */

@@ -33,33 +33,34 @@ interface RetryServices {
 
 type Response = EventOperation | EndOperation;
 
-/**
- * Keeps an event for a failed actor if the actor was waiting for it: the response for an invocation, or the end of a
- * watched actor. It is not sent again, so the actor would wait forever after a retry.
- */
-export function holdResponse(directory: Directory, actor: ManagedActor, response: Response): void {
-  if (isResponse(response) ? linkOf(actor, response.path) === undefined : !isEnd(response)) return;
-  const held = actor.record!.heldResponses ?? [];
-  const earlier = held.find((other) => isForSameInvocation(other, response));
-  if (earlier !== undefined && !isProvisional(actor, earlier)) return;
-  actor.record!.heldResponses = [...held.filter((other) => other !== earlier), response];
-  directory.noteChanged(actor);
+/** Returns whether an entry stays in the mailbox of a failed actor. The sender of any other entry receives the failure. */
+export function isKeptForRetry({ operation, caller }: Pick<Entry, 'operation' | 'caller'>): boolean {
+  if (caller !== undefined || operation.kind === 'start') return false;
+  // The retry runs a rejected promise again, as it does with the one that has failed the actor.
+  if (operation.kind === 'outcome') return !isRejection(eventOfOperation(operation));
+  // An actor whose request is rejected sends it again when it is retried itself. A cancellation is sent only once.
+  return operation.kind !== 'post' || operation.requester === undefined || isCancel(operation);
 }
 
-/** Keeps a cancellation for the retry of a failed actor. Its callees do not wait for that retry. */
-export function holdCancel(
-  { directory, watchers }: RetryServices,
-  actor: ManagedActor,
-  { machine, id, data }: EventOperation,
-): void {
-  const { heldResponses = [] } = actor.record!;
-  if (heldResponses.some(isCancel)) return;
-  actor.record!.heldResponses = [
-    ...heldResponses,
-    { kind: 'post', machine, id, data: new Uint8Array(data), path: [] },
-  ];
-  directory.noteChanged(actor);
-  watchers.cancelCallees(actor);
+function isAwaitedResponse(operation: Operation): operation is Response {
+  return isResponse(operation) || isEnd(operation);
+}
+
+/** Selects the responses that count. An invocation takes its first one, unless that is provisional. */
+function selectResponses(actor: ManagedActor, responses: readonly Response[]): Set<Response> {
+  const selected = new Set<Response>();
+  const byInvocation = new Map<string | undefined, Response>();
+  for (const response of responses) {
+    if (isResponse(response)) {
+      if (linkOf(actor, response.path) === undefined) continue;
+      const earlier = byInvocation.get(response.path[0]);
+      if (earlier !== undefined && !isProvisional(actor, earlier)) continue;
+      selected.delete(earlier!);
+      byInvocation.set(response.path[0], response);
+    }
+    selected.add(response);
+  }
+  return selected;
 }
 
 function isForSameInvocation(one: Operation, other: Operation): boolean {
@@ -95,16 +96,19 @@ export function beginRetry(
     return { kind: 'response', data: new DataCodec().pack(actor.callees.map(keyOf)) };
   const record = actor.record!;
   const { failedOperation, heldResponses = [] } = record;
+  const entry = actor.mailbox.at(0)!;
+  const kept = actor.mailbox.slice(1).filter(({ sequence }) => sequence < entry.sequence);
+  const keptResponses = kept.map(({ operation }) => operation).filter(isAwaitedResponse);
+  const responses = [...selectResponses(actor, [...heldResponses, ...keptResponses])];
   const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
-  const later = heldResponses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
+  const later = responses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
   const failed = later ?? failedOperation;
   if (record.snapshot === undefined && failed === undefined) return { kind: 'noInput' };
   if (record.snapshot === undefined && isSkipping) return { kind: 'noSnapshot' };
   if (!recoverFormat4Failure(record)) return { kind: 'noInput' };
 
-  const entry = actor.mailbox.at(0)!;
   const isRepeated = failed !== undefined && !isSkipping && isRepeatable(actor, failed);
-  const failedCallees = heldResponses
+  const failedCallees = responses
     .filter((held) => isProvisional(actor, held))
     .map(({ watched }) => uniqueName(watched));
   const callees = goneCallees && { failedCallees, goneCallees, repairedCallees };
@@ -116,10 +120,15 @@ export function beginRetry(
   // The failed macrostep has moved its floor into the record, so that the repetition produces the same keys.
   entry.childFloor = undefined;
   mailboxes.update(entry);
-  watchers.reopenKeys(actor, repeated);
+  watchers.reopenKeys(actor, [repeated, ...kept.map(({ operation }) => operation)]);
   // The failure has added this link, but older data lacks it.
   if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
-  for (const response of heldResponses) if (response !== later) releaseResponse(services, actor, response);
+  releaseResponses(
+    services,
+    actor,
+    keptResponses,
+    responses.filter((response) => response !== later),
+  );
   actor.mailbox.noteProcessed(entry);
   clearFailure(directory, actor);
   return undefined;
@@ -138,14 +147,24 @@ function isRepeatable(actor: ManagedActor, failed: MachineOperation): boolean {
   return !isProvisional(actor, failed);
 }
 
-/** Queues a response that was held during the failure, or asks for it again if it may be outdated. */
-function releaseResponse(
+/**
+ * Leaves the selected responses in the mailbox, and removes the other kept ones. Asks again for a selected response that
+ * may be outdated.
+ */
+function releaseResponses(
   { mailboxes, watchers }: RetryServices,
   actor: ManagedActor,
-  response: Response,
+  kept: readonly Response[],
+  selected: readonly Response[],
 ): void {
-  if (isProvisional(actor, response)) watchers.waitAgain(response);
-  else queueResponse(mailboxes, actor, response);
+  const obsolete = new Set<Operation>(kept);
+  for (const response of selected) {
+    if (isProvisional(actor, response)) watchers.waitAgain(response);
+    // Older data holds its responses in the record.
+    else if (!obsolete.delete(response)) mailboxes.append(actor, response);
+  }
+  const isObsolete = ({ operation, retry }: Entry): boolean => retry === undefined && obsolete.has(operation);
+  for (const entry of actor.extract(() => false, isObsolete)) mailboxes.finish(entry, null);
 }
 
 function clearFailure(directory: Directory, actor: ManagedActor): void {
@@ -169,6 +188,7 @@ export function endRetry(
   if (unrepeated === undefined) return;
   if (isSkipping) {
     watchers.releaseLink(actor, unrepeated);
+    watchers.freeKeyOfThrown(unrepeated);
     directory.addMacrostep(actor, SKIPPED);
     directory.noteChanged(actor);
   } else if (isEnd(unrepeated)) {
@@ -186,17 +206,6 @@ export function undoRetry(directory: Directory, actor: ManagedActor): void {
   directory.noteChanged(actor);
 }
 
-/** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
-function queueResponse(mailboxes: Mailboxes, actor: ManagedActor, response: Response): void {
-  const later = actor.mailbox.slice(1).find(({ operation }) => isForSameInvocation(operation, response));
-  if (later === undefined) {
-    mailboxes.append(actor, response);
-    return;
-  }
-  later.operation = response;
-  mailboxes.update(later);
-}
-
 /**
  * The original caller has already received the failure. So have a requester and an idempotency key, but a retry can make
  * them wait again.
@@ -205,8 +214,8 @@ function withoutCaller(operation: MachineOperation): MachineOperation {
   if (operation.kind !== 'send' && operation.kind !== 'ask' && operation.kind !== 'post') return operation;
   // With `wantsResponse`, the reply would go to the caller of the retry.
   if (keyPathOf(operation) !== undefined) return { ...operation, wantsResponse: undefined, trace: undefined };
-  const { machine, id, data, path } = operation;
-  return { kind: 'post', machine, id, data, path, requester: requesterOf(operation) };
+  const { machine, id, data, path, receiptPath } = operation;
+  return { kind: 'post', machine, id, data, path, receiptPath, requester: requesterOf(operation) };
 }
 
 /** Returns the operation that a retry repeats or drops. */

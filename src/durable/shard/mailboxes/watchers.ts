@@ -14,7 +14,13 @@ import {
   namesOf,
   type Watcher,
 } from '../../messages/addresses.ts';
-import { type EndOperation, type NoResponse, reopeningOf } from '../../messages/operations/event.ts';
+import {
+  type EndOperation,
+  type EventOperation,
+  freeingOf,
+  type NoResponse,
+  reopeningOf,
+} from '../../messages/operations/event.ts';
 import { detached, isEnd, isEvent, keyPathOf, type Operation, withTrace } from '../../messages/operations.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
@@ -71,6 +77,25 @@ export class Watchers {
     if (rejection !== undefined) this.#outgoing.push(rejection);
   }
 
+  /** Frees the idempotency key, if any, of an event that will not be processed. */
+  freeKey(operation: Operation): void {
+    const path = keyPathOf(operation) ?? (operation as Partial<EventOperation>).receiptPath;
+    if (path !== undefined) this.#outgoing.push(freeingOf({ ...namesOf(keyOf(operation)), path }));
+  }
+
+  /** Like {@link freeKey}, for an event that made its machine throw. The key of a request keeps that error. */
+  freeKeyOfThrown(operation: Operation | undefined): void {
+    if (operation !== undefined && keyPathOf(operation) === undefined) this.freeKey(operation);
+  }
+
+  /** Rejects the callers that wait for the key of a kept event, if there are any. A retry reopens the key. */
+  failKey(operation: Operation, error: Uint8Array): void {
+    const path = keyPathOf(operation);
+    if (path === undefined) return;
+    const watched = keyOf(operation);
+    this.#outgoing.push({ kind: 'error', ...namesOf(watched), data: error, path, watched, reason: 'failed' });
+  }
+
   /**
    * Makes the sender of a processed request wait, because the reply may follow in a later macrostep.
    * @param mayBeWatching Whether the request may come from a `call`.
@@ -91,11 +116,11 @@ export class Watchers {
 
   /**
    * Makes the idempotency keys that have stored the failure of an actor wait for their outcomes again.
-   * @param repeated The operation that the retry repeats.
+   * @param operations The operation that the retry repeats, and those that the actor has kept.
    */
-  reopenKeys(actor: ManagedActor, repeated: Operation): void {
-    const path = keyPathOf(repeated);
-    if (path !== undefined) this.#outgoing.push(reopeningOf({ ...namesOf(actor.key), path }));
+  reopenKeys(actor: ManagedActor, operations: readonly Operation[]): void {
+    for (const path of operations.map(keyPathOf))
+      if (path !== undefined) this.#outgoing.push(reopeningOf({ ...namesOf(actor.key), path }));
     for (const watcher of actor.takeWatchers()) {
       const isKey = isKeyPath(watcher.path);
       actor.record!.watchers.push(isKey ? { ...namesOf(actor.key), path: watcher.path } : watcher);

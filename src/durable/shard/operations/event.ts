@@ -7,6 +7,7 @@ import { bytesOf, isEnd, isEvent } from '../../messages/operations.ts';
 import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import type { IntakeParts } from '../delivery/intake.ts';
 import { isRejected } from '../delivery/stored-operations.ts';
+import { isKeptForRetry } from '../mailboxes/retries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Handler } from './handler.ts';
 
@@ -83,7 +84,8 @@ export function rejectEvent(
   const hasError = state === 'failed' || (state === 'unreadable' && !isCancel(operation));
   if (waiting !== undefined && hasError)
     return intake.reply(waiting, actor, { kind: 'failed', error: actor.error });
-  if (state === 'failed') return intake.reject(actor, operation, 'failed');
+  if (state === 'failed' && !isKeptForRetry({ operation, caller: undefined }))
+    return intake.reject(actor, operation, 'failed');
 
   const head = mailbox.at(0);
   const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;

@@ -6,7 +6,9 @@ export const read: Handler<'read'> = {
 
   accept(operation, actor, { caller }, { intake, runner }) {
     if (actor === undefined) return 'noActor';
-    const skipsMailbox = actor.staysPaused || (actor.state === 'unreadable' && actor.mailbox.stops === 0);
+    const { state, mailbox } = actor;
+    const isHalted = state === 'unreadable' || (state === 'failed' && mailbox.retries === 0);
+    const skipsMailbox = actor.staysPaused || (isHalted && mailbox.stops === 0);
     const isBehindOthers = actor.mailbox.length > 0 && !skipsMailbox;
     const reply = isBehindOthers || actor.mailbox.isUnparking ? undefined : runner.read(actor);
     return reply === undefined

@@ -150,19 +150,24 @@ export class Probation {
     if (this.#period === undefined) return true;
     const { sequence } = entry;
     const trial = this.#trialOf(actor);
-    if (trial !== undefined) return sequence <= trial.sequence && trial.isStarted === true;
+    const { mailbox } = actor;
+    // A retry overtakes entries with lower sequence numbers, which must not become part of its trial.
+    const isRetry = entry.retry !== undefined;
+    if (!isRetry && mailbox.at(0)!.retry !== undefined) return false;
+    if (trial !== undefined)
+      return sequence <= trial.sequence && trial.isStarted === true && trial.isPending();
     const isAlone = this.#loaded.has(actor) || this.accuses(actor);
     if (!this.#period.coversEntry(entry) && !isAlone) return true;
-    const { mailbox } = actor;
     const { activation } = actor.execution;
     if (entry !== mailbox.at(0)) return false;
-    const last = isAlone ? entry : mailbox.at(Math.min(mailbox.length, ENTRIES_MAX) - 1)!;
+    const last = isAlone || isRetry ? entry : mailbox.at(Math.min(mailbox.length, ENTRIES_MAX) - 1)!;
     this.#queue({
       actor,
       sequence: last.sequence,
       start: () => this.#options.advance(actor),
       isPending: () => {
         if (actor.execution.activation !== activation || actor.isPaused) return false;
+        if (isRetry && mailbox.at(0) !== entry) return false;
         const isActive = actor.state === 'loading' || actor.state === 'running';
         return isActive && isPendingIn(actor, last.sequence);
       },

@@ -195,6 +195,7 @@ function relationsOf(record: ActorRecord): FailedRelations {
 function cancellationOf(record: ActorRecord): FailedRelations['cancellation'] {
   if (record.wasCancelled) return 'cleansUp';
   const pending = [record.failedOperation, ...(record.heldResponses ?? [])];
-  if (!pending.some((operation) => operation !== undefined && isCancel(operation))) return undefined;
+  const hasCancel = pending.some((operation) => operation !== undefined && isCancel(operation));
+  if (!hasCancel && !record.hasParkedCancel) return undefined;
   return record.ignoresCancel ? 'ignored' : 'cleansUp';
 }

@@ -29,6 +29,7 @@ export type LifecycleAction =
   | 'acknowledgeLoaded'
   | 'acknowledgeSends'
   | 'confirmEntries'
+  | 'keepMailbox'
   | 'settlePause'
   | 'scheduleRestart'
   | 'cancelRestart'
@@ -36,7 +37,7 @@ export type LifecycleAction =
   | 'announceEnd'
   | 'remove';
 
-const FAIL = { target: 'failed', actions: 'announceEnd' } as const;
+const FAIL = { target: 'failed', actions: ['keepMailbox', 'announceEnd'] } as const;
 const REMOVE = { target: 'absent', actions: 'remove' } as const;
 
 /**
@@ -110,6 +111,7 @@ export const actorLifecycle: Statechart<
     /** The executor is aborting the actor's promises and running its cleanups. */
     stopping: { entry: 'stopInstance', on: { stopped: REMOVE, executorEnded: REMOVE } },
     done: { entry: ['deactivate', 'announceEnd'], on: { stop: REMOVE } },
+    /** The actor is not loaded until it is retried. Its mailbox is kept. */
     failed: { entry: 'deactivate', on: { retry: 'loading', stop: REMOVE } },
     /**
      * The snapshot is incompatible with the machine. Stored events are kept until a compatible version is

@@ -83,7 +83,7 @@ export class MailboxEntries {
 
   /** Reads entries that are not in memory. The default view has all of them, but may block. */
   read(sequences: readonly number[], journal: JournalView = this.#journal): Entry[] {
-    return sequences.map((sequence) => {
+    const entries = sequences.map((sequence) => {
       const bytes = this.#packed.get(sequence) ?? journal.get([TABLES.mailbox, sequence])!;
       const entry = {
         sequence,
@@ -95,6 +95,8 @@ export class MailboxEntries {
       if (!entry.isStored) this.#unwritten.add(entry);
       return entry;
     });
+    // A retry that has begun has overtaken the entries that its actor had kept.
+    return entries.sort((one, other) => Number(one.retry === undefined) - Number(other.retry === undefined));
   }
 
   /** Makes the reads of {@link read}. See `Reads`. */

@@ -195,7 +195,7 @@ export class ManagedActor {
   /** Whether the actor's events wait for something other than an executor, possibly forever. */
   get isBlocked(): boolean {
     const { state } = this.#phase;
-    return state === 'backingOff' || state === 'unreadable' || this.isPaused;
+    return state === 'backingOff' || state === 'unreadable' || state === 'failed' || this.isPaused;
   }
 
   get isCancelQueued(): boolean {

@@ -154,6 +154,8 @@ export class Supervisor {
     if (!isRerun) {
       const letter = isForMachine(operation) ? withStepEvent(operation, actor.record!.snapshot) : operation;
       notices.deadLetter(letter, 'threw');
+      // Without a restart, the actor keeps the event for its retry.
+      if (restarts) watchers.freeKeyOfThrown(operation);
     }
     // A retried request was rejected when it first failed.
     if (!isRetry) watchers.rejectRequest(operation, 'failed', error);

@@ -4,8 +4,8 @@ import { isPure, isThrowing, noteOf } from '../recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /**
- * Every event is either processed exactly once, rejected with an error to its sender, or reported as a dead
- * letter. Every connected system receives each dead letter once.
+ * Every event is either processed exactly once, rejected with an error to its sender, kept by a failed actor, or
+ * reported as a dead letter. Every connected system receives each dead letter once.
  */
 export const eventsAreProcessedExactlyOnce: ActorInvariant = {
   name: 'Events are processed exactly once',
@@ -75,7 +75,11 @@ function* outcomeOf(
   const [letter] = evidence.deadLetters.get(entry) ?? [];
   if (isProcessed && letter !== undefined)
     yield `${description} was processed, but is also a dead letter (${letter.reason})`;
-  if (wasAccepted && !isProcessed && letter === undefined)
+  const wasDeleted = evidence.callsByActor.get(actor)?.some(({ kind }) => kind === 'stop');
+  if (wasAccepted && letter?.reason === 'failed' && !wasDeleted)
+    yield `${description} was accepted, but the failure of ${actor} has made it a dead letter`;
+  const isKept = evidence.history.finals.get(actor)?.status === 'error';
+  if (wasAccepted && !isProcessed && letter === undefined && !isKept)
     yield `${description} was accepted, but was neither processed nor reported as a dead letter`;
   const receiver = isProcessed ? evidence.calls.get(evidence.incarnationOf(entry)!)?.actor : letter?.actor;
   if (receiver !== undefined && receiver !== actor)

@@ -45,6 +45,14 @@ const aReplySurvivesAFailure: ActorInvariant<Tickets> = {
   },
 };
 
+const anAcknowledgedEventSurvivesAFailure: ActorInvariant<Tickets> = {
+  name: 'An acknowledged event survives a failure',
+  *violations(tickets) {
+    for (const [{ id, acknowledged }, entry] of missingEntries(tickets))
+      if (acknowledged.has(entry)) yield `${entry} was acknowledged, but is missing from the log of ${id}`;
+  },
+};
+
 const aRetriedEventTakesEffectOnce: ActorInvariant<Tickets> = {
   name: 'A retried event takes effect once',
   *violations(tickets) {
@@ -97,6 +105,7 @@ const retentionRemovesExpiredActors: ActorInvariant<Tickets> = {
 export const OPERATOR_INVARIANTS: readonly ActorInvariant<Tickets>[] = [
   aSkippedEventHasNoEffect,
   aReplySurvivesAFailure,
+  anAcknowledgedEventSurvivesAFailure,
   aRetriedEventTakesEffectOnce,
   aStoredResultIsNotComputedAgain,
   aRetryKeepsIdempotencyKeys,

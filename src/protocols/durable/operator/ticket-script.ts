@@ -4,7 +4,7 @@ import type { ActorReference } from '../../../durable/references/actor-reference
 import type { Actors } from '../../../durable/references/actors.ts';
 import { pick } from '../../../tools/simulation/pick.ts';
 import type { teller } from '../addressing/addressing-machines.ts';
-import { NO_TIMEOUT, type OptionalWorkload } from '../optional-workload.ts';
+import { ignoring, NO_TIMEOUT, type OptionalWorkload } from '../optional-workload.ts';
 import { callError } from '../recorder/history.ts';
 import { END, entryOfBug, SLOW_KINDS, START, type Task, type Ticket, WORK } from './ticket-machine.ts';
 
@@ -41,6 +41,8 @@ export class TicketScript {
   readonly kind: TicketKind;
   /** The entries that the log must have, once each. It must have no others. */
   readonly expected = new Set<string>();
+  /** The expected entries whose `send` has resolved behind an event that may fail the ticket. */
+  readonly acknowledged = new Set<string>();
   readonly skipped = new Set<string>();
   readonly tasks = new Map<string, Task>();
   /** For each task that has failed after its promise resolved, the number of runs until then. */
@@ -87,7 +89,7 @@ export class TicketScript {
     if ((await this.#ask(task)) && this.#chance(0.5)) {
       const note = this.#newTask('note');
       this.#mayBreak(note.id, 0.8);
-      await this.#ask(note);
+      await Promise.all([this.#ask(note), this.#send(this.#newTask('note'))]);
     }
     return this.#settle();
   }
@@ -169,6 +171,17 @@ export class TicketScript {
     this.activeMs = calledMs;
     this.#expect(task.id);
     return true;
+  }
+
+  async #send(task: Task): Promise<void> {
+    try {
+      await this.#actor.send({ type: `${WORK}${task.id}`, task }, NO_TIMEOUT);
+    } catch (error) {
+      ignoring('SYNOD_ACTOR_FAILED', 'SYNOD_MAILBOX_FULL')(error);
+      return;
+    }
+    this.acknowledged.add(task.id);
+    this.#expect(task.id);
   }
 
   async #retry(skip: boolean): Promise<void> {

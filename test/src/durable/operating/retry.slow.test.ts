@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { assign, fromPromise, raise, sendTo, setup } from 'xstate';
+import { assign, createMachine, fromPromise, raise, sendTo, setup } from 'xstate';
 import {
   actorOf,
   fromRequest,
@@ -30,7 +30,12 @@ function codeWithBug() {
       return { notes: [] as unknown[] };
     },
     initial: 'open',
-    on: { note: { actions: 'note' }, bug: { actions: ['note', 'bug'] }, reset: '.open' },
+    on: {
+      note: { actions: 'note' },
+      bug: { actions: ['note', 'bug'] },
+      question: { actions: ['note', ({ event }) => reply(event, 'answer')] },
+      reset: '.open',
+    },
     states: {
       open: { on: { wait: 'waiting', pay: 'paying', payAgain: 'retrying', race: 'racing', ask: 'asking' } },
       waiting: { after: { 60000: { target: 'paid', actions: 'bug' } } },
@@ -105,6 +110,127 @@ describeEachSystem('retry', (open) => {
       actor.send({ type: 'note', note: 1 }),
     ]);
     expect((await actor.getSnapshot()).context.notes).to.deep.equal([1]);
+  });
+
+  describe('with events behind the failure', () => {
+    /** Queues the events during a pause, so that all of them are acknowledged before `bug` throws. */
+    async function failedBefore(
+      queue: (actor: ReturnType<Awaited<ReturnType<typeof open>>['get']>) => Promise<unknown>,
+      options: object = {},
+    ) {
+      const { world, machines } = codeWithBug();
+      const notes = createMachine({
+        entry: sendTo(({ self }) => actorOf(self, 'order', 'o'), { type: 'note', note: 'from an actor' }),
+      });
+      const system = await open({
+        machines: { ...machines, notes },
+        idleMs: 100,
+        onDeadLetter() {},
+        ...options,
+      });
+      const actor = await system.start('order', { id: 'o' });
+      await actor.pause();
+      await actor.send({ type: 'bug', note: 'bug' }, { idempotencyKey: 'bug' });
+      await queue(actor);
+      await actor.resume();
+      await system.advance(1000);
+      return {
+        world,
+        system,
+        actor,
+        notes: async () => (await actor.getSnapshot()).context.notes,
+        letters: async () =>
+          (await all(system.deadLetters())).map(
+            ({ event, reason }) => `${(event as { note?: string }).note} ${reason}`,
+          ),
+        [Symbol.asyncDispose]: () => system[Symbol.asyncDispose](),
+      };
+    }
+    const keyed = (note: string, type = 'note') => [{ type, note }, { idempotencyKey: note }] as const;
+
+    for (const crashes of [false, true])
+      it(`processes them once and in order${crashes ? ', after a crash' : ''}`, async () => {
+        await using t = await failedBefore((actor) => actor.send(...keyed('kept')));
+        await t.system.start('notes', { id: 'n' });
+        await t.system.advance(1000);
+        if (crashes) await t.system.crash();
+        expect(await rejectionOf(t.actor.send(...keyed('new')))).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+        expect(await rejectionOf(t.actor.retry())).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+        expect(await t.actor.describe()).to.include({ status: 'error', mailboxDepth: 2 });
+        t.world.isFixed = true;
+        await t.actor.retry();
+        for (const call of [keyed('bug', 'bug'), keyed('kept')]) await t.actor.send(...call);
+        expect(await t.notes()).to.deep.equal(['bug', 'kept', 'from an actor']);
+        expect(await t.letters()).to.deep.equal(['bug threw', 'bug threw']);
+      });
+
+    it('rejects a waiting ask, and never processes its event', async () => {
+      let rejection: Promise<unknown> | undefined;
+      await using t = await failedBefore((actor) => {
+        rejection = rejectionOf(actor.ask({ type: 'note', note: 'asked' }));
+        return actor.send(...keyed('kept'));
+      });
+      expect(await rejection).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+      await t.actor.retry({ skip: true });
+      expect(await t.notes()).to.deep.equal(['kept']);
+    });
+
+    it('rejects a waiting request with a key, and gives its repetition the outcome of the retry', async () => {
+      let rejection: Promise<unknown> | undefined;
+      await using t = await failedBefore((actor) => {
+        rejection = rejectionOf(actor.request(...keyed('requested', 'question')));
+        return actor.send(...keyed('kept'));
+      });
+      expect(await rejection).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+      await t.system.crash();
+      await t.actor.retry({ skip: true });
+      expect(await t.actor.request(...keyed('requested', 'question'))).to.equal('answer');
+      expect(await t.notes()).to.deep.equal(['requested', 'kept']);
+    });
+
+    it('fires a delay that became due during the failure ahead of a later event', async () => {
+      const log: string[] = [];
+      const order = createMachine({
+        after: { 60000: { actions: () => log.push('delay') } },
+        on: { bug: { actions: () => expect.fail() }, note: { actions: () => log.push('note') } },
+      });
+      const notes = createMachine({
+        entry: sendTo(({ self }) => actorOf(self, 'order', 'o'), { type: 'note' }),
+      });
+      await using system = await open({ machines: { order, notes } });
+      const actor = await system.start('order', { id: 'o' });
+      await actor.send({ type: 'bug' });
+      await system.advance(120_000);
+      await system.start('notes', { id: 'n' });
+      await system.advance(1000);
+      await actor.retry({ skip: true });
+      await system.advance(1000);
+      expect(log).to.deep.equal(['delay', 'note']);
+    });
+
+    for (const isExpired of [false, true])
+      it(`makes them dead letters and frees their keys if the actor ${isExpired ? 'expires' : 'is deleted'}`, async () => {
+        const retention = isExpired ? { failedMs: 5000 } : {};
+        await using t = await failedBefore((actor) => actor.send(...keyed('kept')), { retention });
+        await (isExpired ? t.system.advance(10_000) : t.actor.delete());
+        expect(await t.letters()).to.deep.equal(['bug threw', 'kept failed']);
+        t.world.isFixed = true;
+        await t.system.crash();
+        await t.system.start('order', { id: 'o' });
+        for (const call of [keyed('bug', 'bug'), keyed('kept'), keyed('kept')]) await t.actor.send(...call);
+        expect(await t.notes()).to.deep.equal(['bug', 'kept']);
+      });
+
+    for (const isSupervised of [false, true])
+      it(`frees the key of an event that ${isSupervised ? 'a supervised restart' : 'a skip'} drops`, async () => {
+        const supervision = { restartsMax: Number(isSupervised), backOffMs: 0 };
+        await using t = await failedBefore((actor) => actor.send(...keyed('kept')), { supervision });
+        if (!isSupervised) await rejectionOf(t.actor.retry());
+        if (!isSupervised) await t.actor.retry({ skip: true });
+        t.world.isFixed = true;
+        await t.actor.send(...keyed('bug', 'bug'));
+        expect(await t.notes()).to.deep.equal(['kept', 'bug']);
+      });
   });
 
   it('keeps the event if it fails again under supervision', async () => {

@@ -5,13 +5,17 @@ import type { Entry } from '../mailbox-entries.ts';
 
 /** The operations that one actor has yet to process, in order. The counters cover only the entries in memory. */
 export class Mailbox implements Iterable<Entry> {
-  /** The numbers of events, of `stop` operations and of control operations. */
+  /** The numbers of events, of `stop` and `retry` operations, and of control operations. */
   events = 0;
   stops = 0;
+  retries = 0;
   controls = 0;
   /** The size of all entries. */
   bytes = 0;
-  /** The number of entries at the head that were sent to the current activation or do not need to be sent. */
+  /**
+   * The number of entries at the head that were sent to the current activation or do not need to be sent. A failed
+   * actor has set these entries aside for its retry.
+   */
   dispatched = 0;
   /** The sequence number of the last entry that changed the actor's record. */
   processed = 0;
@@ -21,6 +25,8 @@ export class Mailbox implements Iterable<Entry> {
   parked: number[] | undefined;
   /** Whether the mailbox is blocked until the journal has loaded the parked entries. */
   isUnparking = false;
+  /** Whether entries were parked when the actor failed. Their senders may be waiting for that news. */
+  wasParkedAtFailure = false;
   readonly #entries = new Queue<Entry>();
   #cancels: Set<Entry> | undefined;
 
@@ -63,8 +69,16 @@ export class Mailbox implements Iterable<Entry> {
     const entry = this.#entries.shift()!;
     if (this.dispatched > 0) this.dispatched -= 1;
     this.#count(entry, -1);
-    // A retry may have replaced the operation of an entry.
-    if (this.length === 0) this.bytes = 0;
+    return entry;
+  }
+
+  /** Removes an entry. Unless it is the first, no entry may be at an executor. */
+  remove(entry: Entry): Entry {
+    if (entry === this.at(0)) return this.shift();
+    const { dispatched } = this;
+    const followsDispatched = entry === this.at(dispatched);
+    this.rearrange((entries) => entries.filter((other) => other !== entry));
+    if (followsDispatched) this.dispatched = dispatched;
     return entry;
   }
 
@@ -75,10 +89,13 @@ export class Mailbox implements Iterable<Entry> {
 
   /** Replaces the operation of the first entry, which keeps its position and its caller. */
   replaceHead(operation: Operation): void {
-    const head = this.at(0)!;
-    this.#count(head, -1);
-    head.operation = operation;
-    this.#count(head, 1);
+    this.replace(this.at(0)!, operation);
+  }
+
+  replace(entry: Entry, operation: Operation): void {
+    this.#count(entry, -1);
+    entry.operation = operation;
+    this.#count(entry, 1);
   }
 
   noteDispatched(): void {
@@ -88,6 +105,12 @@ export class Mailbox implements Iterable<Entry> {
   /** Makes dispatching start again at the head, for a new activation. */
   rewind(): void {
     this.dispatched = 0;
+  }
+
+  /** Makes all entries, including the parked ones, subject to the rules for a failed actor. */
+  noteFailure(): void {
+    this.rewind();
+    this.wasParkedAtFailure = this.parked !== undefined;
   }
 
   noteProcessed({ sequence }: Entry): void {
@@ -130,6 +153,7 @@ export class Mailbox implements Iterable<Entry> {
   unpark(entries: readonly Entry[]): void {
     this.rearrange((later) => [...entries, ...later]);
     this.parked = undefined;
+    this.wasParkedAtFailure = false;
   }
 
   #count(entry: Entry, change: number): void {
@@ -140,6 +164,7 @@ export class Mailbox implements Iterable<Entry> {
       this.#cancels = (this.#cancels ?? new Set()).add(entry);
     this.bytes += change * bytesOf(operation);
     if (operation.kind === 'stop') this.stops += change;
+    else if (operation.kind === 'retry') this.retries += change;
     else if (isEvent(operation)) this.events += change;
     else if (roleOf(operation) === 'control') this.controls += change;
   }

@@ -1,12 +1,13 @@
 import { TABLES } from '../../../../../src/durable/data/records.ts';
 import type { Activation } from '../../../../../src/durable/executor/activation/activation.ts';
+import { isResponse } from '../../../../../src/durable/logic/responses.ts';
 import { namesOf } from '../../../../../src/durable/messages/addresses.ts';
 import type { Load } from '../../../../../src/durable/messages/executor-messages.ts';
+import type { Operation } from '../../../../../src/durable/messages/operations.ts';
 import type { Runner } from '../../../../../src/durable/shard/lifecycle/runner.ts';
 import type { Lists } from '../../../../../src/durable/shard/queries/lists.ts';
 import type { ActorIndex } from '../../../../../src/durable/shard/state/actor-index.ts';
 import type { Histories } from '../../../../../src/durable/shard/state/histories.ts';
-import type { ManagedActor } from '../../../../../src/durable/shard/state/managed-actor.ts';
 import type { Expiring, Sweeper } from '../../../../../src/durable/shard/storage/sweeper.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 import { prototypeOf } from './retry-bugs.ts';
@@ -36,6 +37,17 @@ function loadBug(what: string, invariant: string, change: (load: Load) => Partia
   return bugIn<Activation>(['executor/activation/activation', 'Activation'], what, invariant, (original) => ({
     load(load, previous) {
       original.load.call(this, load.retry === undefined ? load : { ...load, ...change(load) }, previous);
+    },
+  }));
+}
+
+/** Returns a bug that removes some of the entries that a failed actor has kept. */
+function dropBug(what: string, invariant: string, isDropped: (operation: Operation) => boolean): ActorBug {
+  return bugIn<Runner>(RUNNER, what, invariant, (original) => ({
+    change(actor, event) {
+      for (const entry of event === 'retry' ? actor.mailbox.slice(1) : [])
+        if (isDropped(entry.operation)) this.complete(actor, null, entry);
+      original.change.call(this, actor, event);
     },
   }));
 }
@@ -120,16 +132,11 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
       },
     }),
   ),
-  bugIn<ManagedActor>(
-    ['shard/state/managed-actor', 'ManagedActor'],
-    'a failed actor forgets its replies',
-    'A reply survives a failure',
-    (original) => ({
-      collect(writes, options) {
-        if (this.record !== undefined) this.record.heldResponses = undefined;
-        return original.collect.call(this, writes, options);
-      },
-    }),
+  dropBug('a failed actor forgets its replies', 'A reply survives a failure', isResponse),
+  dropBug(
+    'a failed actor drops its mailbox',
+    'An acknowledged event survives a failure',
+    ({ kind }) => kind === 'send',
   ),
   {
     ...loadBug('a skipped delay or promise runs again', '', ({ retry }) =>
