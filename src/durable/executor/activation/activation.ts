@@ -239,8 +239,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
    */
   macrostep(delivery: Delivery, mode: MacrostepMode, task: DeliverTask): boolean {
     const { isObserved } = task;
-    const { trace } = task.operation;
+    const { kind, trace } = task.operation;
     this.isAcknowledged = task.isAcknowledged === true;
+    this.isAwaited = (kind === 'send' || kind === 'ask') && !this.isAcknowledged;
     if (!('input' in delivery)) {
       if (this.#deliver(delivery, mode, isObserved, trace)) return true;
     } else if (this.#instance === undefined) {
@@ -765,6 +766,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.isAdapting = false;
     this.isFull = false;
     this.isAcknowledged = false;
+    this.isAwaited = false;
     if (instance.functions !== undefined && refusal === undefined) this.warnOfChanges(instance.functions);
     this.retry = undefined;
     this.#firing = undefined;

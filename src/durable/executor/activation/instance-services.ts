@@ -59,6 +59,8 @@ export class InstanceServices {
   readonly eventsMax: number;
   /** See `DeliverTask.isAcknowledged`. */
   isAcknowledged = false;
+  /** See `StepsHost.isAwaited`. */
+  isAwaited = false;
   #isCancelQueued: boolean;
   /** The promises that a start or a retry would run. They wait here for as long as {@link isCancelQueued}. */
   cancelHold: CancelHold | undefined;

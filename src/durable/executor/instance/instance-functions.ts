@@ -26,6 +26,7 @@ export interface InstanceFunctionsOptions
       | 'retry'
       | 'eventsMax'
       | 'isAcknowledged'
+      | 'isAwaited'
       | 'isCancelQueued'
       | 'unsavedMacrosteps'
       | 'warnOnce'
@@ -106,6 +107,10 @@ export class InstanceFunctions implements StepsHost {
 
   get isAcknowledged(): boolean {
     return this.#options.isAcknowledged === true;
+  }
+
+  get isAwaited(): boolean {
+    return this.#options.isAwaited === true;
   }
 
   get isCancelQueued(): boolean {

@@ -41,10 +41,12 @@ export interface StepsHost {
   /** Set if the current input may have been processed before: the floor that it had then. */
   readonly repeatedFloor: number | undefined;
   readonly space: Space;
-  /** How many unreceived events a function keeps. */
+  /** With this many unreceived events, a function rejects the senders that are waiting. */
   readonly eventsMax: number;
   /** Whether the current event has already been acknowledged to its sender. */
   readonly isAcknowledged: boolean;
+  /** Whether a caller is waiting to learn if the current event is accepted. */
+  readonly isAwaited: boolean;
   /** Whether a cancellation waits in the mailbox, behind the current event. */
   readonly isCancelQueued: boolean;
   /** Identifies the macrosteps since the last save, if the snapshots of some were never published. */

@@ -16,6 +16,7 @@ export const PLAIN_HOST: StepsHost = {
   // The default of `mailboxMax`.
   eventsMax: 10_000,
   isAcknowledged: false,
+  isAwaited: false,
   isCancelQueued: false,
   hasCancelled: false,
   unsavedMacrosteps: undefined,

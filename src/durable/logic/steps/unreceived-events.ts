@@ -4,7 +4,7 @@ import { parentOf } from '../../../../actors/xstate/actors.ts';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
-import { replyWithError } from '../responses.ts';
+import { REPLY_TO, replyWithError } from '../responses.ts';
 import type { Call } from './call.ts';
 import type { StepsHost } from './host.ts';
 import type { ReceiveRequest } from './requests.ts';
@@ -65,8 +65,12 @@ export class UnreceivedEvents {
       this.#refuse(event);
       return;
     }
-    const isExcess = this.list.length >= host.eventsMax || bytes > room.eventBytes(this.#bytes);
-    const isPromised = host.isAcknowledged && parentOf(this.#self) === undefined;
+    const isForRoot = parentOf(this.#self) === undefined;
+    // As in a mailbox, the number of events is limited only for senders that receive the error.
+    const isRejectable = REPLY_TO in event || (host.isAwaited && isForRoot);
+    const isTooMany = isRejectable && this.list.length >= host.eventsMax;
+    const isExcess = isTooMany || bytes > room.eventBytes(this.#bytes);
+    const isPromised = host.isAcknowledged && isForRoot;
     if (isExcess && !isPromised) this.#excess.add(event);
     room.use(bytes);
     this.#bytes += bytes;

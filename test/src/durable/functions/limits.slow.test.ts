@@ -228,7 +228,7 @@ describe('the unreceived events of a function', () => {
     expect((await output()).isRight).to.equal(true);
   });
 
-  it('become dead letters beyond the limit if another actor or a parent has sent them', async () => {
+  it('are kept beyond mailboxMax if another actor or a parent has sent them', async () => {
     const parent = createMachine({
       invoke: { id: 'work', src: fromSteps(collector) },
       on: { item: { actions: forwardTo('work') } },
@@ -237,14 +237,15 @@ describe('the unreceived events of a function', () => {
       for (const machine of ['run', 'parent'])
         for (const number of [1, 2, 3]) await send('item', actorOf(machine, '1'), { type: 'item', number });
     });
-    const { system, letters, failures } = await started(collector, {
+    const { system, actor, output, letters, failures } = await started(collector, {
       mailboxMax: 2,
       machines: { parent, sender },
     });
     await system.start('parent', { id: '1' });
     await system.start('sender', { id: '1' });
     await system.advance(0);
-    const letter = { event: { type: 'item', number: 3 }, reason: 'full' };
-    expect([letters, failures]).to.deep.equal([[letter, letter], []]);
+    await system.crash();
+    await actor.send({ type: 'begin' });
+    expect([await output(), letters, failures]).to.deep.equal([[1, 2, 3], [], []]);
   });
 });
