@@ -323,8 +323,8 @@ const CHILD_LOSSES = {
 };
 
 /**
- * A child cannot be restored as it is. Emitted as a warning when the child is saved. If its logic has no name, also
- * raised as the child's error when it is restored.
+ * A child cannot be restored as it is, which fails the actor that has created it. If the logic of a stored child is
+ * not found, that child fails with this error instead.
  */
 export class ChildLostError extends SynodError {
   constructor(child: string, reason: keyof typeof CHILD_LOSSES = 'unnamedLogic') {
@@ -332,12 +332,12 @@ export class ChildLostError extends SynodError {
   }
 }
 
-/** A warning that a machine has added a listener to one of its XState actors, which a restart will not restore. */
+/** A machine has added a listener to one of its XState actors, which a restart will not restore. */
 export class ListenerLostError extends SynodError {
   constructor(actor: string) {
     super(
       'SYNOD_LISTENER_LOST',
-      `a listener on '${actor}' cannot be saved, so the actor stays in memory and a restart loses the listener. ` +
+      `a listener on '${actor}' cannot be saved, so a restart would lose it. ` +
         'Add it in an invoked `fromCallback`, which starts again, or use `onSnapshot` or `sendParent`',
     );
   }

@@ -157,7 +157,6 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       skipped: { ...OF_ACTOR, error: PLAIN },
       stopped: OF_ACTOR,
       serviceHeld: OF_ACTOR,
-      pinned: OF_ACTOR,
       adapting: OF_ACTOR,
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT), wantsReceipt: PLAIN },
       started: { ...OF_ACTOR, attemptId: PLAIN },

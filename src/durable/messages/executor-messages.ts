@@ -480,12 +480,9 @@ export type Report =
    * last good state.
    */
   | (ForActivation & { readonly kind: 'interrupted' })
-  /** `skipped`: the receiving child does not exist, or the sending child or timer was cancelled. */
-  /** `error` is set if the schemas have rejected the event. */
+  /** The receiving child does not exist, the sending child or timer was cancelled, or the schemas have caused `error`. */
   | (ForActivation & { readonly kind: 'skipped'; readonly error?: Uint8Array | undefined })
   | (ForActivation & { readonly kind: 'stopped' })
-  /** The actor has acquired something between macrosteps that an eviction would lose. */
-  | (ForActivation & { readonly kind: 'pinned' })
   /** A child of the actor waits for a service that cannot finish during the drain. */
   | (ForActivation & { readonly kind: 'serviceHeld' })
   /** Until its next report, the actor runs code that counts as `ADAPTING`, also in promise jobs. */

@@ -160,10 +160,6 @@ export class Reports {
       case 'detached':
         this.#options.remote!.add(actor, report);
         return;
-      case 'pinned':
-        actor.record!.dueMs = ALWAYS_DUE;
-        directory.noteChanged(actor);
-        return;
       case 'unreadable':
         supervisor.strand(actor, new Uint8Array(report.error));
         return;

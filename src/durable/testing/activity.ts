@@ -15,16 +15,7 @@ import type { Task } from './task.ts';
 export interface Deed {
   /** The top-level actor, as `machine/id`. */
   readonly actor: string;
-  readonly kind:
-    | 'started'
-    | 'resumed'
-    | 'event'
-    | 'state'
-    | 'action'
-    | 'invocation'
-    | 'failed'
-    | 'lostChild'
-    | 'function';
+  readonly kind: 'started' | 'resumed' | 'event' | 'state' | 'action' | 'invocation' | 'failed' | 'function';
   /** The name of the event, state, action or invoked logic. */
   readonly name?: string;
   /** The execution of an action or invocation. */
@@ -156,11 +147,8 @@ export class Activity {
   }
 
   #noteEvent(actor: string, root: AnyActorRef, { event, actorRef, sourceRef }: InspectedEventEvent): void {
-    const { type, error, actorId } = event;
+    const { type } = event;
     const source = sourceRef as AnyActorRef | undefined;
-    const isChildLost = type.startsWith('xstate.error.') && error?.code === 'SYNOD_CHILD_LOST';
-    if (isChildLost && source?.id === actorId)
-      this.#listener({ actor, kind: 'lostChild', name: actorId, error });
     // The event of a child appears twice: when it is sent, and when it is delivered from the mailbox.
     const isDelivery = actorRef === root && (source ?? root) === root;
     if (!isDelivery || type === 'xstate.stop' || type === ADVANCE.type) return;

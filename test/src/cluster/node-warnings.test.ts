@@ -16,14 +16,7 @@ function emitted(names: readonly string[]): string[] {
 
 describe('the warnings of nodes without onWarning', () => {
   it('are printed if the application must act, or if their code is new', () => {
-    const names = [
-      'UPGRADE_PENDING',
-      'BAD_SCHEMAS',
-      'BAD_ATTRIBUTES',
-      'CHILD_LOST',
-      'CLOSE_FAILED',
-      'NEW_CODE',
-    ];
+    const names = ['UPGRADE_PENDING', 'BAD_SCHEMAS', 'BAD_ATTRIBUTES', 'CLOSE_FAILED', 'NEW_CODE'];
     expect(emitted(names)).to.deep.equal(names);
   });
 

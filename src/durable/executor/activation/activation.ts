@@ -547,7 +547,11 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   listenerAdded(): void {
     if (this.#instance !== undefined) {
-      if (this.checkUnsaved(this.#instance)) this.outbox.report({ kind: 'pinned', activation: this.number });
+      // The check is deferred like any failure, so a listener that is removed immediately does no harm.
+      this.scheduler.alarm(0, () => {
+        const loss = this.#instance && this.lossOf(this.#instance);
+        if (loss !== undefined) this.fail('failed', loss);
+      });
     } else if (this.#wasEvicted) {
       this.warnOnce('listener', () => new ListenerLostError(this.key.join('/')));
     }
@@ -649,7 +653,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     if (this.#isPaused && this.usedStarts?.hasStarting) return;
     const kind = this.#isPaused ? 'paused' : 'resumed';
     const claims = this.#isPaused ? instance.runningClaims : instance.claims;
-    const mayUnload = !instance.hasUnfinishedPromises && !this.#snapshots.hasLosses && !instance.unsaved;
+    const mayUnload = !instance.hasUnfinishedPromises && !this.#snapshots.hasLosses;
     const hasObstacle = instance.attempts?.obstacle !== undefined;
     this.outbox.report({ kind, activation: this.number, claims, mayUnload, hasObstacle });
   }
@@ -753,9 +757,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
     try {
       const startMs = this.scheduler.clock.now();
       const saved = this.#monitor.tracer.save(instance.save());
-      const isPinned = this.checkUnsaved(instance) || !instance.isIdle;
+      const loss = status === 'active' ? this.lossOf(instance) : undefined;
+      if (loss !== undefined) throw loss;
       const type = load !== undefined && this.#isChangedBy(load, saved) ? LOADED : this.#eventType;
-      state = this.#packer.pack(instance, saved, type, hasChanged, isPinned);
+      state = this.#packer.pack(instance, saved, type, hasChanged, !instance.isIdle);
       joined = this.#joined.noteSave(saved, this.scheduler.clock.now() - startMs);
     } catch (cause) {
       fail(cause);

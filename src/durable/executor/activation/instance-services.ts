@@ -202,14 +202,11 @@ export class InstanceServices {
     }
   }
 
-  /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */
-  protected checkUnsaved({ unsaved }: Instance): boolean {
-    if (unsaved === undefined || !this.deployed.isDurable) return false;
+  /** Returns the error that must fail the actor because a restart would lose a part of it, if there is such a part. */
+  protected lossOf({ unsaved }: Instance): SynodError | undefined {
+    if (unsaved === undefined || !this.deployed.isDurable) return undefined;
     const { kind, name } = unsaved;
-    this.warnOnce(kind, () =>
-      kind === 'listener' ? new ListenerLostError(name) : new ChildLostError(name, kind),
-    );
-    return true;
+    return kind === 'listener' ? new ListenerLostError(name) : new ChildLostError(name, kind);
   }
 
   warnOnce(topic: string, warning: () => SynodError): void {

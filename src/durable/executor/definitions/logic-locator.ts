@@ -5,6 +5,8 @@ import { ChildLostError } from '../../logic/errors.ts';
 import { machineOf } from './logic-kinds.ts';
 import { signatureOf } from './signatures.ts';
 
+const MISSING = Symbol('missing logic');
+
 /** Identifies unnamed actor logic by its location (property path) in the machines module. */
 interface LogicLocation {
   /** The property path, or an empty string if the logic was not found. This key is stored on disk. */
@@ -50,6 +52,11 @@ export class LogicLocator {
   /** Returns whether a child was saved without a location. Such a child fails when it starts. */
   isUnnamed(src: unknown): boolean {
     return isLocation(src) && src.place === '';
+  }
+
+  /** Returns whether logic stands in for that of a stored child, which was not found. */
+  isMissing(src: unknown): boolean {
+    return isLogic(src) && MISSING in src;
   }
 
   find(src: unknown): AnyActorLogic | undefined {
@@ -98,8 +105,9 @@ function withoutIndexes(place: string): string {
   return place.replace(/\/\d+(?=\/|$)/g, '');
 }
 
-function missingLogic(id: string): AnyActorLogic {
+function missingLogic(id: string): AnyActorLogic & { readonly [MISSING]: true } {
   return {
+    [MISSING]: true,
     start: () => {
       throw new ChildLostError(id);
     },

@@ -41,7 +41,7 @@ export class InstanceSaver implements KnownChildren {
     this.#rootEntries = new StateEntries(options.timeMs());
   }
 
-  /** What the last saved state lacks, if anything. Evicting the actor would lose it. */
+  /** What the last saved state lacks, if anything. A restart would lose it. */
   get unsaved(): Unsaved | undefined {
     // A promise or a callback adds its listeners again when it restarts.
     const listener = this.#family.listeners.find(({ isLost }) => isLost || this.#family.isIdle);

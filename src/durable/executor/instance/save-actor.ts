@@ -217,8 +217,8 @@ function saveChild(child: AnyActorRef, slot: Slot, childInfo: KnownChildren): Sa
   if (alias !== undefined) entry.alias = alias;
   if (snapshot.status === 'active' && isStopped(child)) entry.isStopped = true;
   // A child that has ended needs its logic only for the methods of a machine's snapshot.
-  if (childInfo.logic.isUnnamed(entry.src) && (isRunning(entry) || 'entered' in snapshot))
-    childInfo.noteUnsaved('unnamedLogic', child);
+  const needsLogic = (isRunning(entry) || 'entered' in snapshot) && !childInfo.logic.isMissing(child.src);
+  if (needsLogic && childInfo.logic.isUnnamed(entry.src)) childInfo.noteUnsaved('unnamedLogic', child);
   const { key, listedAs } = slot;
   if (listedAs !== undefined && listedAs !== key) entry.listedAs = listedAs;
   slot.entry = fixed(

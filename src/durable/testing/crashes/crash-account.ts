@@ -13,7 +13,6 @@ const VERBS: Readonly<Record<Deed['kind'], string>> = {
   action: 'ran the action',
   invocation: 'invoked',
   failed: 'failed permanently',
-  lostChild: 'lost the child',
   function: 'ran from the start of its function',
 };
 /** Describes a run that failed although it had no crash. */

@@ -12,10 +12,9 @@ export interface Damage {
 export function damageOf(run: RunRecord, baseline: RunRecord): Damage | undefined {
   if (run.failure !== undefined)
     return { problem: describeThrown(run.failure.error).trimEnd(), cause: run.failure.error };
-  const loss = addedDeed('lostChild', run, baseline) ?? addedDeed('failed', run, baseline);
+  const loss = addedDeed('failed', run, baseline);
   if (loss !== undefined) {
-    const what = loss.kind === 'failed' ? 'failed permanently' : 'lost a child';
-    const problem = `${loss.actor} ${what}, which does not happen without a crash: ${describeThrown(loss.error).trimEnd()}`;
+    const problem = `${loss.actor} failed permanently, which does not happen without a crash: ${describeThrown(loss.error).trimEnd()}`;
     return { problem, cause: loss.error };
   }
   const [action] = run.lostActions;

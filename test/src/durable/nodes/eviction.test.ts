@@ -24,16 +24,6 @@ describe('a burst of starts', () => {
 });
 
 describe('an idle durable actor', () => {
-  it('keeps an actor in memory and warns if one of its children could not be restored', async () => {
-    const warnings: CodedError[] = [];
-    await using world = await ShardWorld.start({ onWarning: (warning) => warnings.push(warning) });
-    const actor = await world.until(world.system.start('inline', { id: 'a' }));
-    await world.until(actor.ask({ type: 'spawn' }));
-    await world.pass(EVICTED_MS);
-    expect((await world.until(actor.ask({ type: 'other' }))).status).to.equal('active');
-    expect(warnings.map(({ code }) => code)).to.deep.equal(['SYNOD_CHILD_LOST']);
-  });
-
   for (const [when, waitMs] of [
     ['in memory', 0],
     ['after eviction', EVICTED_MS],

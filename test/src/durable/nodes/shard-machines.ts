@@ -50,11 +50,6 @@ export const payer = setup({
   actors: { pay: fromPromise(async ({ self }) => effect(idempotencyKey(self))) },
 }).createMachine({ on: { pay: { actions: spawnChild('pay', { id: () => String(Math.random()) }) } } });
 
-/** Spawns an inline machine that cannot be located in the module. */
-export const inline = createMachine({
-  on: { spawn: { actions: assign(({ spawn }) => ({ child: spawn(createMachine({}), { id: 'child' }) })) } },
-});
-
 export const members = createMachine({
   context: { members: [] as unknown[] },
   on: {

@@ -144,23 +144,6 @@ describe('testCrashes', () => {
     await testCrashes(options, startWith(['row']));
   });
 
-  it('exposes a child that a crash loses, even if its parent handles the error', async () => {
-    const parent = createMachine({
-      entry: assign({
-        child: ({ spawn }) =>
-          spawn(
-            fromCallback(() => {}),
-            { id: 'inline' },
-          ),
-      }),
-      on: { 'xstate.error.actor.inline': {} },
-    });
-    const tested = testCrashes({ machines: { parent }, onWarning: () => {} }, (system) =>
-      system.start('parent', { id: 'a' }),
-    );
-    expect((await rejectionOf(tested)).message).to.include('parent/a lost a child');
-  });
-
   it('exposes an async action that a crash interrupts, unless it does not return its promise', async () => {
     const testWith = (notify: () => void) => {
       const child = createMachine({ entry: { type: 'notify' } }, { actions: { notify } });

@@ -250,6 +250,11 @@ describe('children across evictions and restarts', () => {
 });
 
 describe('parts of an actor that cannot be saved', () => {
+  const QUIET = { onActorFailed: ignore };
+  const failureOf = async ({ system, actor }: Awaited<ReturnType<typeof run>>) => {
+    await system.advance(1000);
+    return ((await actor.describe()).error as SynodError | undefined)?.code;
+  };
   const LISTENERS = {
     on: (self: AnyActorRef) => self.on('*', ignore),
     subscribe: (self: AnyActorRef) => self.subscribe(ignore),
@@ -258,54 +263,51 @@ describe('parts of an actor that cannot be saved', () => {
 
   for (const [method, listen] of Object.entries(LISTENERS))
     for (const isLate of [false, true])
-      it(`keeps the actor in memory until a listener from ${method}${isLate ? ' after an await' : ''} is removed`, async () => {
-        let subscription: { unsubscribe(): void } | undefined;
+      it(`fails an actor that adds a listener with ${method}${isLate ? ' after an await' : ''}`, async () => {
         const add = async ({ self }: { self: AnyActorRef }) => {
           if (isLate) await undefined;
-          subscription = listen(self);
+          listen(self);
         };
-        await using t = await run(
-          createMachine({
-            on: { add: { actions: add }, remove: { actions: () => subscription!.unsubscribe() } },
-          }),
-        );
+        await using t = await run(createMachine({ on: { add: { actions: add } } }), QUIET);
         await t.actor.send({ type: 'add' });
-        expect(await t.isEvicted()).to.equal(false);
-        expect(t.warnings).to.deep.equal(['SYNOD_LISTENER_LOST']);
-        await t.actor.send({ type: 'remove' });
-        expect(await t.isEvicted()).to.equal(true);
+        expect(await failureOf(t)).to.equal('SYNOD_LISTENER_LOST');
       });
 
-  it('does not warn about the listener of a callback, which adds it again', async () => {
+  it('accepts the listener of a callback, which adds it again', async () => {
     const listener = fromCallback(({ self }) => self._parent!.subscribe(ignore).unsubscribe);
     await using t = await run(createMachine({ invoke: { src: listener, onSnapshot: {} } }));
     await t.system.crash();
-    expect(t.warnings).to.deep.equal([]);
+    expect([t.warnings, await failureOf(t)]).to.deep.equal([[], undefined]);
   });
 
-  it('keeps the actor in memory if a wrapper hides the children of its machine', async () => {
+  it('fails the actor if a wrapper hides the children of its machine', async () => {
     const child = wrapped(
       'boxing',
       setup({ actors: { counter } }).createMachine({ invoke: { src: 'counter' } }),
     );
-    await using t = await run(setup({ actors: { child } }).createMachine({ invoke: { src: 'child' } }));
-    expect(await t.isEvicted()).to.equal(false);
-    expect(t.warnings).to.deep.equal(['SYNOD_CHILD_LOST']);
+    await using t = await run(
+      setup({ actors: { child } }).createMachine({ invoke: { src: 'child' } }),
+      QUIET,
+    );
+    expect(await failureOf(t)).to.equal('SYNOD_CHILD_LOST');
   });
 
-  it('keeps the actor in memory while it refers to a stopped machine whose logic has no name', async () => {
-    const machine = createMachine({
-      context: ({ spawn }) => ({ child: spawn(createMachine({})) }),
-      on: {
-        stop: { actions: stopChild(({ context }) => context.child) },
-        drop: { actions: assign({ child: undefined }) },
-      },
-    });
-    await using t = await run(machine);
-    await t.actor.send({ type: 'stop' });
-    expect(await t.isEvicted()).to.equal(false);
-    await t.actor.send({ type: 'drop' });
-    expect(await t.isEvicted()).to.equal(true);
+  it('fails an actor that spawns logic without a name, and retries the event once the logic has one', async () => {
+    const machineWith = (src: AnyStateMachine | 'child') =>
+      setup({ actors: { child: createMachine({}) } }).createMachine({
+        on: {
+          spawn: { actions: assign(({ spawn }) => ({ child: spawn(src as 'child', { id: 'child' }) })) },
+          'xstate.error.*': {},
+        },
+      });
+    await using t = await run(machineWith(createMachine({})), QUIET);
+    await t.actor.send({ type: 'spawn' });
+    expect(await failureOf(t)).to.equal('SYNOD_CHILD_LOST');
+    await t.system.deploy({ machines: { machine: machineWith('child') } });
+    await t.actor.retry();
+    await t.system.crash();
+    expect((await t.actor.describe()).status).to.equal('active');
+    expect((await t.context()).child.id).to.equal('child');
   });
 
   it('keeps a context with a function in memory under `strictData: false`, until `inMemoryMax` is exceeded', async () => {

@@ -16,7 +16,6 @@ export class OutsideWorld {
   /** The order in which the chunks of streams were processed, as `[label, run]`. */
   readonly chunks: (readonly [string, number])[] = [];
   runs = 0;
-  hasListeners = false;
 
   /** Runs the asynchronous code of the `which`-th promise, action or stream. */
   poke(which: number): void {

@@ -32,8 +32,7 @@ async function runSteps(seed: number, world: OutsideWorld, subject: Subject): Pr
   const crashRate = (seed % 3) / 4;
   for (let step = 0; step < STEPS; step++) {
     await subject.advance(PAUSE_MS);
-    // Listeners cannot be saved. They keep an actor in memory, but do not survive a crash.
-    if (random.next() < crashRate && !world.hasListeners) {
+    if (random.next() < crashRate) {
       world.trace.push('crash');
       world.dropActions();
       await (random.next() < 0.5 ? subject.crash() : subject.crashDuringBurst());
@@ -139,7 +138,6 @@ async function underSynod(seed: number): Promise<readonly string[]> {
     world.chunks.slice(0, index).some((earlier) => earlier[0] === label && earlier[1] > run),
   );
   expect(overtaken, `seed ${seed}: chunks that a later run of their callback overtook`).to.deep.equal([]);
-  if (world.hasListeners) warnings.delete('SYNOD_LISTENER_LOST');
   // A run may crash three times during one attempt.
   warnings.delete('SYNOD_REPEATED_INTERRUPTIONS');
   expect([...warnings], `seed ${seed}: warnings`).to.deep.equal([]);

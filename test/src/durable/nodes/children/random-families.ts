@@ -86,7 +86,6 @@ export class RandomFamily {
   readonly #world: OutsideWorld;
   /** Whether no child runs code of its own. Only such a family is idle, and so evicted, between all its steps. */
   readonly #isIdle: boolean;
-  readonly #listenRate: number;
 
   constructor(random: Random, world: OutsideWorld) {
     this.#random = random;
@@ -94,7 +93,6 @@ export class RandomFamily {
     // The first numbers of the generator are almost the same for all small seeds.
     for (let draws = 0; draws < 20; draws++) random.next();
     this.#isIdle = this.#chance(0.4);
-    this.#listenRate = this.#isIdle && this.#chance(0.3) ? 0.2 : 0;
   }
 
   /** @param depth The number of generations below the machine. A machine of depth 0 keeps no references. */
@@ -222,20 +220,6 @@ export class RandomFamily {
     const spawn: Action = (args, enqueue) =>
       enqueue.assign(({ spawn }) => keep(args.context, spawn(src as never, optionsOf(args) as never)));
     const spawnChild: Action = (args, enqueue) => enqueue.spawnChild(src as never, optionsOf(args) as never);
-    const listen = withTarget((target, { context }, enqueue) => {
-      const note = () => void world.trace.push(`${context.label} listener`);
-      const listeners = [
-        () => target.on('rang', note),
-        () => target.subscribe({ next: note, complete: note, error: note }),
-      ];
-      if (target.getSnapshot().status === 'active')
-        enqueue(() => {
-          world.hasListeners = true;
-          listeners[slot]!();
-        });
-    });
-    if (this.#chance(this.#listenRate))
-      return (args, enqueue) => EVENTS.includes(args.event.type) && listen(args, enqueue);
     return this.#one<Action>([
       ...sends,
       ...sends.slice(0, 3),
