@@ -131,7 +131,7 @@ export class Reports {
   }
 
   #apply(actor: ManagedActor, report: ActorReport): void {
-    const { directory, runner, supervisor } = this.#options;
+    const { runner, supervisor } = this.#options;
     actor.noteAdapting(false);
     switch (report.kind) {
       case 'loaded':

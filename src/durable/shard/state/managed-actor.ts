@@ -74,7 +74,7 @@ export class ManagedActor {
     return this.#phase.state === 'unreadable' ? this.#phase.error : this.#record?.error;
   }
 
-  /** Whether the actor has been unreadable since it was last paused. A later load does not reset this. */
+  /** Whether the actor has been unreadable since it was last loaded. */
   get wasUnreadable(): boolean {
     return this.#wasUnreadable;
   }
@@ -133,7 +133,7 @@ export class ManagedActor {
     const from = this.#phase;
     this.#phase = phase;
     if (phase.state === 'unreadable') this.#wasUnreadable = true;
-    else if (phase.state === 'paused') this.#wasUnreadable = false;
+    else if (phase.state === 'running' || phase.state === 'done') this.#wasUnreadable = false;
     return { from, actions };
   }
 
@@ -167,7 +167,7 @@ export class ManagedActor {
   remove(): void {
     this.#record = undefined;
     this.#wasUnreadable = false;
-    this.execution.forgetCrashes();
+    this.execution.noteRemoved();
   }
 
   /** See {@link StoredRecords.collect}. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Submitted } from '../../../../src/durable/messages/client-messages.ts';
 import { placeAmong } from '../../../../src/durable/messages/placement.ts';
-import { type CodedError, rejectionOf } from '../../../errors.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { ShardWorld } from './shard-world.ts';
 
 const EVICTED_MS = 30_000;

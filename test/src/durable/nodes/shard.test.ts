@@ -1,8 +1,10 @@
 import { expect } from 'chai';
 import { unpack } from 'msgpackr/unpack';
 import { getShortestPaths } from 'xstate/graph';
+import { newRecord } from '../../../../src/durable/data/actor-record.ts';
 import { fitsJournal } from '../../../../src/durable/data/records.ts';
 import { actorLifecycle, stepLifecycle } from '../../../../src/durable/shard/state/actor-lifecycle.ts';
+import { ManagedActor } from '../../../../src/durable/shard/state/managed-actor.ts';
 import { codeOf } from '../../../errors.ts';
 import { effects } from './shard-machines.ts';
 import { ShardWorld } from './shard-world.ts';
@@ -290,5 +292,40 @@ describe('actorLifecycle', () => {
 
   it('throws for an event that is not valid in the current state', () => {
     expect(() => stepLifecycle('failed', 'load')).to.throw('failed cannot handle the event load');
+  });
+});
+
+describe('a managed actor', () => {
+  const clock = { timeMs: () => 0 };
+  function loading(): ManagedActor {
+    const actor = new ManagedActor(['list', 'a'], { record: newRecord('1'), storedWatchers: 0 });
+    actor.change('load', clock);
+    actor.execution.open(1);
+    return actor;
+  }
+
+  it('forgets a pause and a held service when its activation closes', () => {
+    const { execution } = loading();
+    execution.confirmPause();
+    execution.noteServiceHeld();
+    execution.close();
+    expect(execution).to.include({ pause: undefined, hasHeldService: false });
+  });
+
+  it('passes nothing about its executions on to the next actor with its id', () => {
+    const actor = loading();
+    actor.execution.noteInterrupted();
+    actor.execution.notePromises(true);
+    actor.remove();
+    expect(actor.execution).to.include({ savesEachStep: false, hasPromises: false });
+  });
+
+  it('counts as unreadable until a load succeeds, even if it is paused', () => {
+    const actor = loading();
+    actor.strand(new Uint8Array(0));
+    for (const event of ['pause', 'load'] as const) actor.change(event, clock);
+    expect(actor.wasUnreadable).to.equal(true);
+    actor.change('loaded', clock);
+    expect(actor.wasUnreadable).to.equal(false);
   });
 });

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { reply, withRetry } from 'synod/actor';
 import type { TestSystem } from 'synod/testing';
-import { assign, createMachine, fromCallback } from 'xstate';
+import { assign, createMachine } from 'xstate';
 import { rejectionOf } from '../../../errors.ts';
 import { charging, DAY_MS, order, paidBy } from './machines.ts';
 import { testCrashes } from './patient.ts';

@@ -8,9 +8,9 @@ import { type Crashes, crashesMaxOf, withCrash } from '../crash-counts.ts';
 export class Execution {
   /** The number of the open activation. */
   activation: number | undefined;
-  /** Whether the latest activation was instructed to start no attempts, and whether it has responded. */
+  /** Whether the open activation was instructed to start no attempts, and whether it has responded. */
   pause: 'requested' | 'confirmed' | undefined;
-  /** Whether the latest activation has sent the report `serviceHeld`. */
+  /** Whether the open activation has sent the report `serviceHeld`. */
   hasHeldService = false;
   /** Whether the last reported state had running promises. Known only for a statechart, or after a load on probation. */
   hasPromises = false;
@@ -20,14 +20,22 @@ export class Execution {
 
   /** Opens an activation, which replaces any open one. */
   open(activation: number): void {
+    this.close();
     this.activation = activation;
-    this.pause = undefined;
-    this.hasHeldService = false;
     this.savesEachStep = false;
   }
 
   close(): void {
     this.activation = undefined;
+    this.pause = undefined;
+    this.hasHeldService = false;
+  }
+
+  /** Forgets what a later actor with the same id must not inherit. */
+  noteRemoved(): void {
+    this.hasPromises = false;
+    this.savesEachStep = false;
+    this.forgetCrashes();
   }
 
   requestPause(): void {
