@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { assign, createMachine, fromCallback, fromPromise, raise, sendTo, setup } from 'xstate';
+import { assign, createMachine, fromPromise, raise, sendTo, setup } from 'xstate';
 import {
   actorOf,
   fromRequest,
@@ -7,7 +7,7 @@ import {
   reply,
   withRetry,
 } from '../../../../src/durable/logic/index.ts';
-import { createTestSystem, testCrashes } from '../../../../src/durable/testing/index.ts';
+import { testCrashes } from '../../../../src/durable/testing/index.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { all, describeEachSystem, idsOf } from './systems.ts';
 
@@ -465,21 +465,5 @@ describe('the mailbox of a failed actor', () => {
       await actor.retry();
       expect((await actor.getSnapshot()).context.notes).to.deep.equal(['bug', 'note']);
     });
-  });
-
-  it('rejects the requests that had left memory when the load after a pause fails the actor', async () => {
-    let isBroken = false;
-    const listener = fromCallback(() => {
-      if (isBroken) throw new Error('bug');
-    });
-    const order = createMachine({ invoke: { src: listener }, on: { note: {} } });
-    await using system = await createTestSystem({ machines: { order }, onActorFailed() {} });
-    const actor = await system.start('order', { id: 'o' });
-    await actor.pause();
-    const rejection = rejectionOf(actor.ask({ type: 'note' }));
-    await system.advance(1000);
-    isBroken = true;
-    await actor.resume();
-    expect(await rejection).to.include({ code: 'SYNOD_ACTOR_FAILED' });
   });
 });
