@@ -76,23 +76,29 @@ describeModes('actors without supervision', [...MODES, 'postgres'], { nodes: 1 }
   for (const [reason, prepare] of [
     ['noActor', async () => {}],
     ['ended', async (id: string) => (await start(id)).ask({ type: 'finish' })],
-    ['failed', async (id: string) => codeOf((await start(id)).ask({ type: 'throwValue', value: 'no' }))],
   ] as const)
     it(`reports an undeliverable event between actors as a dead letter: ${reason}`, async () => {
       await prepare(reason);
       const to = harness().system.get('ledger', reason);
       await (await start('sender')).send({ type: 'forward', to, event: { type: 'lost' } });
-      await expectDeadLetters(reason, [
-        ...(reason === 'failed' ? ['throwValue: threw'] : []),
-        `lost: ${reason}`,
-      ]);
+      await expectDeadLetters(reason, [`lost: ${reason}`]);
     });
+
+  it('keeps an event from another actor for the retry of a failed actor', async () => {
+    const to = await start('failed');
+    await codeOf(to.ask({ type: 'throwValue', value: 'no' }));
+    await (await start('sender')).send({ type: 'forward', to, event: { type: 'add', value: 1 } });
+    await until(async () => (await to.describe()).mailboxDepth > 0);
+    await to.retry({ skip: true });
+    expect((await to.getSnapshot()).context.entries).to.deep.equal([1]);
+    await expectDeadLetters('failed', ['throwValue: threw']);
+  });
 
   for (const [reason, last, code] of [
     ['ended', { type: 'finish' }, 'SYNOD_ACTOR_ENDED'],
     ['failed', { type: 'throwValue', value: 'no' }, 'SYNOD_ACTOR_FAILED'],
   ] as const)
-    it(`rejects or reports each event that was queued when its actor ${reason}`, async () => {
+    it(`rejects, reports or keeps each event that was queued when its actor ${reason}`, async () => {
       const id = `queued until ${reason}`;
       const ledger = await start(id);
       const [, sent, asked] = await Promise.all([
@@ -105,7 +111,12 @@ describeModes('actors without supervision', [...MODES, 'postgres'], { nodes: 1 }
       ]);
       expect(asked).to.equal(code);
       expect(sent).to.be.oneOf(['accepted', code]);
-      if (sent === 'accepted') await until(() => harness().deadLettersOf(id).includes(`add: ${reason}`));
+      if (reason === 'failed') {
+        await ledger.retry({ skip: true });
+        expect((await ledger.getSnapshot()).context.entries).to.deep.equal(sent === 'accepted' ? [1] : []);
+      } else if (sent === 'accepted') {
+        await until(() => harness().deadLettersOf(id).includes('add: ended'));
+      }
     });
 
   for (const [how, message] of [
