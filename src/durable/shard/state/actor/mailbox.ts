@@ -25,7 +25,7 @@ export class Mailbox implements Iterable<Entry> {
   parked: number[] | undefined;
   /** Whether the mailbox is blocked until the journal has loaded the parked entries. */
   isUnparking = false;
-  /** Whether entries were parked when the actor failed. Their senders may be waiting for that news. */
+  /** Whether entries were parked when the actor failed. Their senders may be waiting to receive the error. */
   wasParkedAtFailure = false;
   readonly #entries = new Queue<Entry>();
   #cancels: Set<Entry> | undefined;
