@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
-import { fromSteps, type StepsContext } from '../../../../src/durable/logic/index.ts';
+import { cron, fromSteps, type StepsContext } from '../../../../src/durable/logic/index.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { type Body, fails, hangs, recorder, started } from './harness.ts';
 
@@ -77,6 +77,26 @@ describe('a deploy that changes a durable function', () => {
       await deploy(sequence(...names));
       expect(await whyStranded()).to.contain('reached the stored step');
       expect(ran).to.deep.equal([]);
+    });
+
+  for (const handling of ['a step', 'a return', 'nothing'])
+    it(`strands a sleeping run whose cron expression is now rejected, if its catch has ${handling}`, async () => {
+      const { ran, does } = recorder();
+      const sleeping =
+        (timeZone: string): Body =>
+        async ({ sleep, step }) => {
+          try {
+            await sleep('morning', cron('0 9 * * *', { timeZone }));
+          } catch (error) {
+            if (handling === 'nothing') throw error;
+            if (handling === 'a step') await step('refund', does('refund'));
+          }
+        };
+      const { deploy, whyStranded, value } = await started(sleeping('Asia/Dhaka'));
+      await deploy(sleeping('BST'));
+      expect(await whyStranded()).to.contain("'morning'");
+      await deploy(sleeping('Europe/London'));
+      expect([await value(), ran]).to.deep.equal(['morning', []]);
     });
 
   it('finds reordered steps by their names', async () => {
