@@ -31,7 +31,10 @@ export function backupCommand(setExitStatus: (status: number) => void): Command 
     .description(
       'Write a consistent backup of a running cluster, a stopped actor system or an actor system on PostgreSQL to a file. It includes every write acknowledged before the backup started.',
     )
-    .argument('<file>', 'backup file; an existing file is replaced once the backup is complete')
+    .argument(
+      '<file>',
+      'backup file; an earlier backup of the same system is replaced once the new one is complete',
+    )
     .option('--connect <addresses>', 'addresses of one or more nodes: host0:7400,host1:7400', addressList)
     .option('--data <folder>', 'data folder of an actor system without replicate that is not running');
   return withNetworkOptions(withPostgresOptions(command)).action(

@@ -52,6 +52,39 @@ async function factsOf(system: AnySystem): Promise<object> {
 describe('moving an actor system with a backup', () => {
   const newPath = temporaryPaths();
 
+  for (const isReplicated of [false, true])
+    it(`runs no step under two keys if the actors are ${isReplicated ? 'paused' : 'stopped'} before the backup`, async () => {
+      const [keys, file, original, target] = [newPath(), newPath(), newPath(), newPath()];
+      const open = (options: object) =>
+        createActorSystem<typeof import('./busy-machines.ts')>({
+          machines: moduleBeside('./busy-machines', import.meta.url),
+          ...options,
+        });
+      const runMore = async () => {
+        const before = linesOf(keys).length;
+        await until(() => linesOf(keys).length > before + 5);
+      };
+      {
+        const storage = isReplicated ? { replicate: { protocol: 'raft', nodes: 1 } } : { threads: 1 };
+        await using system = await open({ dataDir: original, ...storage });
+        await system.start('worker', { id: 'w', input: keys, ...PATIENT });
+        await runMore();
+        if (isReplicated) {
+          await system.pause({});
+          await system.backUp(file, PATIENT);
+        }
+      }
+      if (!isReplicated) await backUpFolder(original, file, {});
+      await restoreBackup({ file, dataDir: target, threads: 2 });
+      await using system = await open({ dataDir: target });
+      await system.resume({});
+      await runMore();
+      await system.get('worker', 'w').send({ type: 'finish' }, PATIENT);
+      await system.get('worker', 'w').output(PATIENT);
+      const rounds = [...new Set(linesOf(keys))].map((line) => Number.parseInt(line, 10));
+      expect(rounds).to.deep.equal([...rounds.keys()]);
+    });
+
   it('keeps the keys of running promises, and gives no later promise a key of any other restore', async () => {
     const [keys, file, original] = [newPath(), newPath(), newPath()];
     const [copy, first, second] = [newPath(), newPath(), newPath()];
