@@ -63,7 +63,7 @@ describe('a revision of the PostgreSQL schema', () => {
     const report = async () => (await workplace.run(['status', '--postgres', server().url])).stdout;
     expect(await report()).to.equal('schema 4, revision 0\n');
     await using system = await open();
-    expect(await report()).to.equal('schema 17, revision 5\n');
+    expect(await report()).to.equal('schema 17, revision 6\n');
     const { version } = await system.status();
     await until(async () => (await rowsOf('SELECT version FROM synod.processes'))[0]?.version === version);
   });

@@ -12,8 +12,8 @@ describe('the PostgreSQL schema', () => {
     const hash = createHash('sha256').update(sql.replaceAll(/\s+/g, ' ')).digest('hex').slice(0, 16);
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
       version: 17,
-      revision: 5,
-      hash: '9c4752c39ce6a6a3',
+      revision: 6,
+      hash: '0513bd8506d3c6f5',
     });
   });
 });

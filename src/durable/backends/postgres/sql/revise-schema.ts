@@ -8,6 +8,7 @@ const RISKS = [
   [3, 'jobs that are started milliseconds apart can swap'],
   [4, 'a stalled client of an old release can return'],
   [5, 'a large enqueue delays other calls and queues'],
+  [6, "a backup can replace another system's backup"],
 ] as const;
 
 /**

@@ -16,7 +16,7 @@ import { inboxAdditions, readEmptyInboxesSql, readInboxesSql } from './read-inbo
  * `renew` check the version. Revision 2 adds the version of Synod to the view of processes. Revision 3 makes `exchange`
  * return its time even if the inboxes are empty. Revision 4 makes `renew` check the version for clients too, and drops
  * the branches for releases that can no longer join. Revision 5 lets `exchange` read the machines of an inbox in turn, and
- * gives each row a place that never decreases.
+ * gives each row a place that never decreases. Revision 6 adds the id by which backups recognize the schema.
  *
  * A version above 4 has the tables of version 4, and is the feature level that the data needs. A future incompatible schema
  * must therefore also take its version from the feature levels.
@@ -27,7 +27,7 @@ import { inboxAdditions, readEmptyInboxesSql, readInboxesSql } from './read-inbo
  */
 
 export const SCHEMA_VERSION: number = STORED_LEVEL;
-export const SCHEMA_REVISION = 5;
+export const SCHEMA_REVISION = 6;
 /** The last version that has added tables. */
 export const TABLES_VERSION = 4;
 
@@ -88,7 +88,7 @@ export function schemaSql(schema: string, shards: number): string {
 -- Unlike IF NOT EXISTS, this needs no privilege on the database if the schema exists.
 DO $$ BEGIN IF to_regnamespace('${name}') IS NULL THEN CREATE SCHEMA ${name}; END IF; END $$;
 
-${[tables(name, shards), forApplications(name), forMembers(name), additions(name), revisions(name), systemIdSql(name)].join('\n')}`;
+${[tables(name, shards), forApplications(name), forMembers(name), additions(name), revisions(name)].join('\n')}`;
 }
 
 /** Returns the SQL that brings a schema to the current version and revision. It does nothing to a later one. */
@@ -127,7 +127,7 @@ IF old_members IS NOT NULL THEN
     DETAIL = format('A process that was killed counts until its lease ends, so wait %s s.', lease_s);
 END IF;
 UPDATE ${name}.settings SET version = ${SCHEMA_VERSION};
-${systemIdSql(name)}END $migration$;
+END $migration$;
 `;
 }
 
@@ -165,12 +165,12 @@ export function revisionOf(schema: string): string {
 /**
  * Returns the SQL that stores the id by which the schema's backups are recognized. It does nothing if the role does not own
  * the tables. The id is in a comment, for the same reasons as the revision.
- * @param id Defaults to a random id.
+ * @param id Defaults to the stored id, or else to a random one.
  */
 export function systemIdSql(s: string, id?: string): string {
   const value =
     id === undefined
-      ? 'gen_random_uuid()'
+      ? `coalesce(${systemIdOf(s)}, gen_random_uuid()::text)`
       : `convert_from(decode('${Buffer.from(id).toString('hex')}', 'hex'), 'UTF8')`;
   return `DO $system$ BEGIN
 IF (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = '${s}.releases'::regclass) THEN
@@ -193,7 +193,7 @@ ALTER TABLE ${s}.inbox ALTER COLUMN written_at SET DEFAULT clock_timestamp();
 ALTER TABLE ${s}.member_details ADD COLUMN IF NOT EXISTS version text;
 ${keepingOptions(`${s}.processes`, processesView(s))}
 ${inboxAdditions(s)}
-COMMENT ON TABLE ${s}.settings IS 'revision ${SCHEMA_REVISION}';
+${systemIdSql(s)}COMMENT ON TABLE ${s}.settings IS 'revision ${SCHEMA_REVISION}';
 `;
 }
 
