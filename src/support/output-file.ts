@@ -32,13 +32,17 @@ function hasContent(path: string): boolean {
 
 function beginsWith(path: string, expected: Buffer): boolean {
   try {
-    const file = openSync(path, 'r');
-    using _ = { [Symbol.dispose]: () => closeSync(file) };
-    const start = Buffer.alloc(expected.length);
-    readSync(file, start);
-    return start.equals(expected);
+    return readStart(path, expected.length).equals(expected);
   } catch {
     // A file that cannot be read may be of any kind.
     return false;
   }
+}
+
+/** Returns up to `bytesMax` bytes from the start of a file. */
+export function readStart(path: string, bytesMax: number): Buffer {
+  const file = openSync(path, 'r');
+  using _ = { [Symbol.dispose]: () => closeSync(file) };
+  const start = Buffer.alloc(bytesMax);
+  return start.subarray(0, readSync(file, start));
 }

@@ -11,7 +11,7 @@ import { isError } from '../../../actors/support/realms.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError, BadOptionError } from '../../errors.ts';
 import type { Keyring } from '../../support/keyring.ts';
-import type { OutputKind } from '../../support/output-file.ts';
+import { type OutputKind, readStart } from '../../support/output-file.ts';
 import type { ProtocolName } from '../protocols.ts';
 import { type Progress, throwIfAborted } from './progress.ts';
 
@@ -35,6 +35,8 @@ export const BACKUP_FILE: OutputKind = { name: 'a backup', signature: 'synod bac
 const FORMATS: readonly number[] = [1, 2, 3, ...SHARED_FORMATS];
 const LENGTH_BYTES = 4;
 const DIGEST_BYTES = 32;
+/** Far more than the ids of the largest cluster need. */
+const HEADER_BYTES_MAX = 1024 * 1024;
 /** A chunk holds 1 MiB, or a single larger record of up to 16 MiB. */
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -97,7 +99,7 @@ export async function writeBackup(
   signal?: AbortSignal,
   keyring?: Keyring,
 ): Promise<void> {
-  await checkSameSystem(path, description);
+  checkSameSystem(path, description);
   const { draft, file } = await openDraft(path);
   try {
     const hash = createHash('sha256');
@@ -123,6 +125,8 @@ export async function writeBackup(
     await file.sync();
     await file.close();
     throwIfAborted(signal, 'backup');
+    // Another system may have finished a backup to this path meanwhile.
+    checkSameSystem(path, description);
     renameWithRetry(draft, path);
     flushFolder(dirname(path));
   } catch (error) {
@@ -133,8 +137,8 @@ export async function writeBackup(
   }
 }
 
-async function checkSameSystem(path: string, { systemIds = [] }: BackupHeader): Promise<void> {
-  const stored = await readHeader(path);
+function checkSameSystem(path: string, { systemIds = [] }: BackupHeader): void {
+  const stored = readHeader(path);
   const theirs = stored?.systemIds ?? [];
   if (systemIds.length === 0 || theirs.length === 0 || theirs.some((id) => systemIds.includes(id))) return;
   const message =
@@ -144,13 +148,15 @@ async function checkSameSystem(path: string, { systemIds = [] }: BackupHeader): 
 }
 
 /** Returns the header without verifying the backup, or undefined if the file is missing or its header is unreadable. */
-async function readHeader(path: string): Promise<BackupHeader | undefined> {
+function readHeader(path: string): BackupHeader | undefined {
   try {
-    for await (const frame of framesOf(path, {})) return JSON.parse(Buffer.from(frame).toString());
+    const start = readStart(path, HEADER_BYTES_MAX);
+    const from = OWN_SIGNATURE.length + LENGTH_BYTES;
+    return JSON.parse(start.toString(undefined, from, from + start.readUInt32LE(OWN_SIGNATURE.length)));
   } catch {
     // Such a file cannot be restored either.
+    return undefined;
   }
-  return undefined;
 }
 
 function contextOf(header: Buffer, position: number): string {

@@ -48,6 +48,18 @@ describe('an output whose path names a file of another kind', () => {
     expect(readFileSync(notes, 'utf8')).to.equal(NOTES);
   });
 
+  it('includes a backup that another system completes first', async () => {
+    using workplace = new Workplace();
+    const open = (name: string) =>
+      createActorSystem({ machines: MACHINES, threads: 1, dataDir: join(workplace.path, name) });
+    await using first = await open('first');
+    await using second = await open('second');
+    const results = await Promise.allSettled(
+      [first, second].map((system) => system.backUp(join(workplace.path, 'backup'))),
+    );
+    expect(results.map(({ status }) => status)).to.have.members(['fulfilled', 'rejected']);
+  });
+
   it('includes the backup of another system, unless the system was restored from it', async () => {
     using workplace = new Workplace();
     const at = (name: string) => join(workplace.path, name);
