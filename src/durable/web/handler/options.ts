@@ -1,4 +1,5 @@
 import type { AnyStateMachine, EventObject, SnapshotFrom } from 'xstate';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
 import {
   callback,
   checkOption,
@@ -182,10 +183,20 @@ export function settingsOf(system: ServedSystem, options: HandlerOptions): Setti
   for (const [machine, view] of Object.entries(settings.view)) {
     checkOption(callback, view, `view.${machine}`);
     // Rejects a misspelled machine, whose clients would silently see no context.
-    system.get(machine, 'any');
+    checkMachine(system, 'view', machine);
   }
-  for (const machine of [...settings.cancellable, ...settings.publicEvents]) system.get(machine, 'any');
+  for (const option of ['cancellable', 'publicEvents'] as const)
+    for (const machine of settings[option]) checkMachine(system, option, machine);
   return { ...settings, basePath: normalizedBasePath(settings.basePath) };
+}
+
+function checkMachine(system: ServedSystem, option: string, machine: string): void {
+  try {
+    system.get(machine, 'any');
+  } catch (error) {
+    if (!(error instanceof BadOptionError)) throw error;
+    throw new BadOptionError(option, machine, 'the name of a machine that the machines module exports');
+  }
 }
 
 /** Returns the path as it appears in URLs, with one slash at its end. */

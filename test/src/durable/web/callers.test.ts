@@ -50,6 +50,7 @@ describe('the callers of createHandler', () => {
     expect(await outcomeOf(handler(get(`cart/${cart.id}/events`)))).to.equal('403 SYNOD_UNAUTHORIZED');
     const error = await rejectionOf(all(connect(cart.id, handler).events()));
     expect(error.message).to.include('publicEvents');
+    expect(() => serve(system(), { publicEvents: ['crat' as never] })).to.throw(/^publicEvents: .*crat/);
   });
 
   it('deliver the event of allow, and compare a repetition with the event that the client has sent', async () => {

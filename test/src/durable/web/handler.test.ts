@@ -404,7 +404,7 @@ describe('createHandler', () => {
       basePath: { basePath: '/actors/*' },
       origins: { origins: ['https://app.test/'] },
       'view.cart': { view: { cart: ['items'] } },
-      machine: { view: { carts: () => ({}) } },
+      view: { view: { carts: () => ({}) } },
       stallMs: { stallMs: 0 },
       veiw: { veiw: {} },
     };
