@@ -133,16 +133,8 @@ describe('the actor console, on a restarted system', () => {
     expect(await listed(page, 3)).to.deep.equal(['late-0', 'late-1', 'late-2']);
   });
 
-  it('searches by attribute, and lists stranded actors', async () => {
+  it('lists stranded actors', async () => {
     await go({ machine: 'subscription' });
-    const search = page.getByLabel('Search by attribute');
-    await search.fill('plan');
-    await shows(page, 'Write name=value');
-    await search.fill('label="late payer" isLate=true');
-    expect(await listed(page, 3)).to.deep.equal(['late-0', 'late-1', 'late-2']);
-    await search.fill('label=7');
-    await shows(page, 'For a string, write label="7"');
-    await search.fill('');
     await button(page, 'Only stranded').click();
     expect(await listed(page, 1)).to.deep.equal(['old-0']);
   });
@@ -151,6 +143,20 @@ describe('the actor console, on a restarted system', () => {
     await go({ machine: 'subscription' });
     await button(region(page, 'States that only stored actors have'), /^paused 1/).click();
     expect(await listed(page, 1)).to.deep.equal(['old-0']);
+  });
+
+  it('searches by attribute once no actor is unindexed', async () => {
+    await go({ machine: 'subscription' });
+    const search = page.getByLabel('Search by attribute');
+    await search.fill('plan');
+    await shows(page, 'Write name=value');
+    await search.fill('label="late payer" isLate=true');
+    await shows(page, "such as 'old-0'");
+    await system.get('subscription', 'old-0').delete();
+    expect(await listed(page, 3)).to.deep.equal(['late-0', 'late-1', 'late-2']);
+    await search.fill('label=7');
+    await shows(page, 'For a string, write label="7"');
+    faults = faults.filter((fault) => !fault.includes('status of 503'));
   });
 
   it('shows the context, children, timers and attempts of an actor, and sends it an event', async () => {
