@@ -65,8 +65,9 @@ export interface RetentionSettings {
   /**
    * Forgets the `idempotencyKey` of a call this long after its event was accepted. Defaults to 24 hours.
    *
-   * The clock of the host that stores the actor measures this period. If a caller is still waiting for the
-   * reply when the period ends, the period starts again.
+   * The clock of the host that stores the actor measures this period. The period starts again if, at its end, a
+   * caller waits for the reply, or the event waits in the mailbox or for a retry. It also starts again when an event
+   * leaves the mailbox after more than a tenth of the period.
    */
   readonly keysMs: number;
   /** Replaces `doneMs` or `failedMs` for the machines with these export names. */

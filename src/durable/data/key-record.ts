@@ -20,6 +20,8 @@ export interface KeyRecord extends Pick<KeyedOperation, 'machine' | 'id' | 'dige
   readonly placement?: number | undefined;
   /** Set if the event has become a dead letter. The record then only serves the callers that have lost their reply. */
   readonly isFree?: true | undefined;
+  /** Set if the event has waited long in the mailbox, or has made the actor fail. */
+  readonly isDelayed?: true | undefined;
 }
 
 export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
@@ -32,6 +34,7 @@ export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
   reply: REPLY,
   placement: PLAIN,
   isFree: PLAIN,
+  isDelayed: PLAIN,
 });
 
 /** Returns the number whose remainder selects the shard of a key, however many shards there are. */
@@ -67,6 +70,11 @@ export function isPending({ awaits, reply }: KeyRecord): boolean {
   return awaits !== 'acceptance' && reply === undefined;
 }
 
+/** Returns whether a retry of the actor, if that is failed, may still process the event of a key or reply to it. */
+export function mayAwaitRetry({ isDelayed, isFree, reply }: KeyRecord): boolean {
+  return !isFree && (isDelayed === true || reply?.kind === 'failed');
+}
+
 export function keyTimeKey(hash: string, sinceMs: number): JournalKey {
   return [TABLES.keyTime, sinceMs, hash];
 }
@@ -74,6 +82,6 @@ export function keyTimeKey(hash: string, sinceMs: number): JournalKey {
 export function keyWrites(hash: string, record: KeyRecord): JournalWrite[] {
   return [
     put([TABLES.key, hash], record, KEY_RECORD),
-    put(keyTimeKey(hash, record.sinceMs), isPending(record)),
+    put(keyTimeKey(hash, record.sinceMs), isPending(record) || mayAwaitRetry(record)),
   ];
 }

@@ -125,6 +125,11 @@ export function keyPathOf(operation: Operation): ChildPath | undefined {
   return path !== undefined && isKeyPath(path) ? path : undefined;
 }
 
+/** Like {@link keyPathOf}, but also for an event whose key waits for no outcome. */
+export function eventKeyPathOf(operation: Operation): ChildPath | undefined {
+  return keyPathOf(operation) ?? (operation as Partial<EventOperation>).receiptPath;
+}
+
 /** Returns a copy of an operation that carries a trace context, or the operation itself if there is none. */
 export function withTrace<Op extends Operation>(operation: Op, trace: TraceContext | undefined): Op {
   return trace === undefined ? operation : { ...operation, trace };

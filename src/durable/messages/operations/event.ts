@@ -22,7 +22,7 @@ export interface EventOperation extends Checkable {
    * shard adds a `requester` when it passes the operation to an executor.
    */
   readonly wantsResponse?: true | undefined;
-  /** The `keyPath` that receives the outcome of processing an `ask`. For other kinds, it is only freed by a dead letter. */
+  /** The `keyPath` that receives the outcome of processing an `ask`. For other kinds, it only identifies the key. */
   readonly receiptPath?: ChildPath | undefined;
   /** Set for `cancel()`, whose caller waits for the macrostep only as long as nothing blocks the actor. */
   readonly isImpatient?: true | undefined;
@@ -83,6 +83,17 @@ export function reopeningOf({ machine, id, path }: Watcher): EventOperation {
 
 export function isReopening({ path }: EventOperation | EndOperation): boolean {
   return path[1] === REOPEN;
+}
+
+const RENEW = 'renew';
+
+/** Returns the operation that restarts the retention of the idempotency key of a `keyPath`, whose event was delayed. */
+export function renewalOf({ machine, id, path }: Watcher): EventOperation {
+  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, RENEW] };
+}
+
+export function isRenewal({ path }: EventOperation | EndOperation): boolean {
+  return path[1] === RENEW;
 }
 
 const FREE = 'free';

@@ -22,7 +22,9 @@ export function assembleDelivery({ options }: Setup, parts: WithLifecycle) {
   const { outgoing, watchers, mailboxes, remote, activations, loads, runner } = parts;
   const keys = new CallKeys({
     keyRecords,
+    queued: entries.keys,
     directory,
+    watchers,
     replies,
     notices,
     outgoing,

@@ -1,5 +1,5 @@
 import type { Queue } from '../../../../machines/shared/queue.ts';
-import { erasedKey, isPending, type KeyRecord } from '../../data/key-record.ts';
+import { erasedKey, isPending, type KeyRecord, mayAwaitRetry } from '../../data/key-record.ts';
 import {
   type ActorKey,
   type ActorPredicate,
@@ -15,22 +15,29 @@ import {
   type EndOperation,
   type EventOperation,
   isFreeing,
+  isRenewal,
   isReopening,
 } from '../../messages/operations/event.ts';
 import type { KeyedOperation } from '../../messages/operations/keyed.ts';
 import { detached, type Operation, withTrace } from '../../messages/operations.ts';
+import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import { type Replies, replyOf } from '../responses/replies.ts';
 import type { Background, Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
+import type { QueuedKeys } from '../state/queued-keys.ts';
 import { type KeyStore, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
 import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
 
 const KEYS_PER_PAGE = 512;
+/** An event that waits for this part of `keysMs` renews its key when it leaves the mailbox. Others save that write. */
+const DELAYED_SHARE = 0.1;
 
 interface CallKeysOptions extends SweeperOptions {
   readonly keyRecords: KeyStore;
+  readonly queued: QueuedKeys;
   readonly directory: Directory;
+  readonly watchers: Pick<Watchers, 'renewKey'>;
   readonly replies: Replies;
   readonly notices: Notices;
   readonly outgoing: Queue<Operation>;
@@ -45,20 +52,24 @@ interface CallKeysOptions extends SweeperOptions {
  * callers, including the first, wait for the key. The outcome is therefore kept even if no caller is left.
  *
  * The failure of the actor is the only outcome that is not final, because a retry can still lead to a reply. An event
- * that becomes a dead letter frees its key for another call.
+ * that becomes a dead letter frees its key for another call. A key does not expire while its event is in the mailbox, or
+ * waits for a retry.
  */
 export class CallKeys {
   readonly #options: CallKeysOptions;
   readonly #sweeper: Sweeper<KeyTime> | undefined;
 
   constructor(options: CallKeysOptions) {
-    const { keyRecords, reads, keysMs } = options;
+    const { queued, watchers, reads, clock, keysMs } = options;
     this.#options = options;
     if (keysMs === Number.POSITIVE_INFINITY) return;
+    queued.onDelete = (operation, acceptedMs) => {
+      if (clock.timeMs() - acceptedMs >= DELAYED_SHARE * keysMs) watchers.renewKey(operation);
+    };
     this.#sweeper = new Sweeper<KeyTime>(options, {
       keptMs: keysMs,
       stored: (fromMs) => keyTimesIn(reads.journal, fromMs),
-      probe: ({ hash, needsRecord }) => needsRecord && keyRecords.get(hash),
+      probe: (time) => this.#probeSweep(time),
       remove: (time) => this.#sweep(time),
     });
     const [oldest] = keyTimesIn(reads.journal);
@@ -115,6 +126,10 @@ export class CallKeys {
       keyRecords.set(hash, { ...record, isFree: true }, record.sinceMs);
       return;
     }
+    if (isRenewal(operation)) {
+      if (!record.isFree && record.placement === undefined) this.#renew(hash, { ...record, isDelayed: true });
+      return;
+    }
     if (!isPending(record)) return;
     const reply = replyOf(detached(operation));
     keyRecords.set(hash, { ...record, reply }, record.sinceMs);
@@ -141,10 +156,10 @@ export class CallKeys {
   }
 
   #reopen(address: KeyAddress, record: KeyRecord | undefined, { machine, id }: Operation): void {
-    const { keyRecords, outgoing } = this.#options;
+    const { outgoing } = this.#options;
     if (record?.acceptedMs === address.acceptedMs && record.reply?.kind === 'failed')
-      keyRecords.set(address.hash, { ...record, reply: undefined }, record.sinceMs);
-    // The key has expired while its actor was failed.
+      this.#renew(address.hash, { ...record, reply: undefined });
+    // The key has expired before its actor was retried.
     else outgoing.push({ kind: 'unwatch', machine, id, watcher: { machine, id, path: keyPath(address) } });
   }
 
@@ -159,21 +174,39 @@ export class CallKeys {
 
   /** Returns the record of a key. Removes it first if it has expired, because a sweep can be late. */
   #find(hash: string): KeyRecord | undefined {
-    const { keyRecords, replies, clock, keysMs } = this.#options;
+    const { keyRecords, clock, keysMs } = this.#options;
     const record = keyRecords.get(hash);
-    const nowMs = clock.timeMs();
-    if (record === undefined || record.sinceMs + keysMs > nowMs) return record;
-    if (replies.isAwaited(uniqueName(responderOf(hash))))
-      return this.#keep(hash, { ...record, sinceMs: Math.floor(nowMs) }, record.sinceMs);
+    if (record === undefined || record.sinceMs + keysMs > clock.timeMs()) return record;
+    if (this.#isInUse(hash, record)) return this.#renew(hash, record);
     keyRecords.set(hash, null, record.sinceMs);
     if (isPending(record)) this.#endWait(hash, record, { kind: 'keyExpired' });
     return undefined;
   }
 
-  #sweep({ hash, sinceMs, needsRecord }: KeyTime): void {
-    const { keyRecords } = this.#options;
-    if (needsRecord || keyRecords.isChanged(hash)) this.#find(hash);
-    else keyRecords.set(hash, null, sinceMs);
+  #isInUse(hash: string, record: KeyRecord): boolean {
+    const { queued, directory, replies } = this.#options;
+    if (queued.has(hash) || replies.isAwaited(uniqueName(responderOf(hash)))) return true;
+    return mayAwaitRetry(record) && directory.recordOf(keyOf(record))?.error !== undefined;
+  }
+
+  #needsRecord({ hash, needsRecord }: KeyTime): boolean {
+    const { keyRecords, queued } = this.#options;
+    return needsRecord || keyRecords.isChanged(hash) || queued.has(hash);
+  }
+
+  #probeSweep(time: KeyTime): void {
+    const { keyRecords, directory } = this.#options;
+    const record = this.#needsRecord(time) ? keyRecords.get(time.hash) : undefined;
+    if (record !== undefined && mayAwaitRetry(record)) directory.probe(keyOf(record));
+  }
+
+  #sweep(time: KeyTime): void {
+    if (this.#needsRecord(time)) this.#find(time.hash);
+    else this.#options.keyRecords.set(time.hash, null, time.sinceMs);
+  }
+
+  #renew(hash: string, record: KeyRecord): KeyRecord {
+    return this.#keep(hash, { ...record, sinceMs: Math.floor(this.#options.clock.timeMs()) }, record.sinceMs);
   }
 
   #keep(hash: string, record: KeyRecord, previousMs: number | undefined): KeyRecord {

@@ -16,12 +16,20 @@ import {
 } from '../../messages/addresses.ts';
 import {
   type EndOperation,
-  type EventOperation,
   freeingOf,
   type NoResponse,
+  renewalOf,
   reopeningOf,
 } from '../../messages/operations/event.ts';
-import { detached, isEnd, isEvent, keyPathOf, type Operation, withTrace } from '../../messages/operations.ts';
+import {
+  detached,
+  eventKeyPathOf,
+  isEnd,
+  isEvent,
+  keyPathOf,
+  type Operation,
+  withTrace,
+} from '../../messages/operations.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -79,13 +87,19 @@ export class Watchers {
 
   /** Frees the idempotency key, if any, of an event that will not be processed. */
   freeKey(operation: Operation): void {
-    const path = keyPathOf(operation) ?? (operation as Partial<EventOperation>).receiptPath;
+    const path = eventKeyPathOf(operation);
     if (path !== undefined) this.#outgoing.push(freeingOf({ ...namesOf(keyOf(operation)), path }));
   }
 
   /** Like {@link freeKey}, for an event that made its machine throw. The key of a request keeps that error. */
   freeKeyOfThrown(operation: Operation | undefined): void {
     if (operation !== undefined && keyPathOf(operation) === undefined) this.freeKey(operation);
+  }
+
+  /** Restarts the retention of an event's idempotency key, if it has one. The key then lasts while the actor is failed. */
+  renewKey(operation: Operation): void {
+    const path = eventKeyPathOf(operation);
+    if (path !== undefined) this.#outgoing.push(renewalOf({ ...namesOf(keyOf(operation)), path }));
   }
 
   /** Rejects the callers that wait for the key of a kept event, if there are any. A retry reopens the key. */

@@ -7,6 +7,7 @@ import { entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry
 import type { Operation } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 import type { ShardJournal } from '../storage/reads.ts';
+import type { QueuedKeys } from './queued-keys.ts';
 import type { StoredMail } from './stored-mail.ts';
 import type { UnloadedMailbox, UnloadedMailboxes } from './unloaded-mailboxes.ts';
 
@@ -50,6 +51,7 @@ const CHILDREN_PER_MS = 1000;
 export class MailboxEntries {
   /** The mailboxes that were found at startup or postponed. */
   readonly unloaded: UnloadedMailboxes;
+  readonly keys: QueuedKeys;
   readonly #journal: ShardJournal;
   readonly #run: ShardRun;
   readonly #unwritten = new Set<Entry>();
@@ -69,6 +71,7 @@ export class MailboxEntries {
     this.#journal = journal;
     this.#run = run;
     this.unloaded = mail.read(journal).unloaded;
+    this.keys = mail.keys;
     this.#last = mail.last;
     this.#recovered = mail.last;
     this.#size = mail.count;
@@ -164,6 +167,7 @@ export class MailboxEntries {
       wasSent: false,
     };
     this.#size += 1;
+    this.keys.add(entry, sequence);
     // Subscriptions do not survive a restart of the shard, so they are not stored.
     if (operation.kind !== 'subscribe') this.#unwritten.add(entry);
     return entry;
@@ -183,13 +187,15 @@ export class MailboxEntries {
     }
   }
 
-  /** Marks an entry to be rewritten after its caller has received a reply. */
+  /** Marks an entry to be rewritten after its caller has received a reply, or its operation was replaced. */
   update(entry: Entry): void {
+    this.keys.add(entry, entry.sequence);
     this.#unwritten.add(entry);
   }
 
   delete(entry: Entry): void {
     this.#size -= 1;
+    this.keys.delete(entry, entry.sequence);
     this.#unwritten.delete(entry);
     if (entry.isStored) this.#processed.push(entry.sequence);
   }

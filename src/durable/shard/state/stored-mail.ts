@@ -2,11 +2,13 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { TABLES } from '../../data/records.ts';
 import { readEntry } from '../../data/stored-entry.ts';
 import type { Caller } from '../../messages/addresses.ts';
+import { QueuedKeys } from './queued-keys.ts';
 import { UnloadedMailboxes } from './unloaded-mailboxes.ts';
 
 /** The mailboxes that a starting shard finds in its journal. A large backlog is read over many turns. */
 export class StoredMail {
   readonly unloaded: UnloadedMailboxes = new UnloadedMailboxes();
+  readonly keys: QueuedKeys = new QueuedKeys();
   /** The callers that wait for an entry. */
   readonly callers: Caller[] = [];
   /** The highest sequence number so far. */
@@ -25,6 +27,7 @@ export class StoredMail {
       const entry = readEntry(bytes);
       this.last = Number(sequence);
       this.unloaded.add(entry, this.last);
+      this.keys.add(entry, this.last);
       if (entry.caller !== undefined) this.callers.push(entry.caller);
       if (++this.count === end) break;
     }

@@ -172,10 +172,11 @@ export class Supervisor {
   }
 
   #failPermanently(actor: ManagedActor, error: Uint8Array, failed: MachineOperation | undefined): void {
-    const { directory, runner, streams } = this.#options;
+    const { directory, runner, watchers, streams } = this.#options;
     const record = actor.record!;
     record.error = error;
     record.failedOperation = failed;
+    if (failed !== undefined) watchers.renewKey(failed);
     directory.setStatus(actor, 'error');
     record.dueMs = undefined;
     streams.publish(actor.name, { kind: 'failed', error });

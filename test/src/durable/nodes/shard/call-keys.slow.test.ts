@@ -211,6 +211,63 @@ describe('calls with an idempotency key', () => {
         expect(await second).to.equal(1);
       });
 
+      /** Passes almost three periods, so that a key which the sweeps have renewed is about to expire. */
+      const passPeriods = async (world: ShardWorld) => {
+        await world.pass(KEYS_MS / 2);
+        if (name !== 'in memory') await world.restart();
+        await world.pass(2.3 * KEYS_MS);
+      };
+
+      it('do not expire while their event is in the mailbox, or soon afterwards', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request, records } = test;
+        const send = () => world.until(desk.send({ type: 'count' }, keyed('sent')));
+        await request('count', 'processed');
+        await world.until(desk.pause());
+        await send();
+        expect(await request('count', 'requested', 100)).to.equal('SYNOD_TIMEOUT');
+        await passPeriods(world);
+        if (name !== 'in memory') expect(records()).to.deep.equal([2, 2, 0]);
+        await send();
+        await world.until(desk.resume());
+        await world.pass(KEYS_MS / 2);
+        await send();
+        expect([await request('count', 'requested'), await request('count', 'new')]).to.deep.equal([3, 4]);
+        await world.pass(KEYS_MS + 1000);
+        expect(records()).to.deep.equal([0, 0, 0]);
+      });
+
+      for (const method of ['send', 'request'] as const)
+        it(`do not expire while a failed actor keeps the event of a ${method} or an unanswered request`, async () => {
+          await using test = await withDesk(journal());
+          const { world, desk, request, records } = test;
+          const call = () =>
+            world.until(desk[method]({ type: 'flaky', reply: 'now' }, keyed('flaky')).catch(() => {}));
+          await request('wait', 'unanswered', 100);
+          setOutage(true);
+          await call();
+          await passPeriods(world);
+          setOutage(false);
+          await world.until(desk.retry());
+          await world.pass(KEYS_MS / 2);
+          await call();
+          await request('wait', 'unanswered', 100);
+          const { context } = await world.until(desk.ask({ type: 'release' }));
+          expect(context.waiting.map(({ type }) => type)).to.deep.equal(['wait', 'flaky']);
+          await world.pass(KEYS_MS + 1000);
+          expect(records()).to.deep.equal([0, 0, 0]);
+        });
+
+      it('expire once their failed actor is deleted', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request, records } = test;
+        await request('replyAndThrow', 'throw');
+        await passPeriods(world);
+        await world.until(desk.delete());
+        await world.pass(KEYS_MS);
+        expect(records()).to.deep.equal([0, 0, 0]);
+      });
+
       it('do not expire while a caller waits for the reply', async () => {
         await using test = await withDesk(journal());
         const { world, desk, request, records } = test;
