@@ -38,7 +38,10 @@ export interface Supervision {
 
 /** What the history of each actor keeps. */
 export interface HistorySettings {
-  /** The number of most recent events. Defaults to 50, and can be up to 10,000. */
+  /**
+   * The number of most recent events, up to 10,000. The value is stored with the actors, and stays in effect if you omit
+   * it later. A new system keeps 50.
+   */
   readonly eventsMax: number;
   /** Whether to keep whole events instead of only their types. Defaults to false, because events may hold secrets. */
   readonly payloads: boolean;
@@ -63,7 +66,8 @@ export interface RetentionSettings {
   /** Removes an actor this long after it has failed permanently. */
   readonly failedMs: number;
   /**
-   * Forgets the `idempotencyKey` of a call this long after its event was accepted. Defaults to 24 hours.
+   * Forgets the `idempotencyKey` of a call this long after its event was accepted. The value is stored with the
+   * actors, and stays in effect if you omit it later. A new system keeps keys for 24 hours.
    *
    * The clock of the host that stores the actor measures this period. The period starts again if, at its end, a
    * caller waits for the reply, or the event waits in the mailbox or for a retry. It also starts again when an event
@@ -132,7 +136,7 @@ export interface ActorSettings extends CallerSettings {
    */
   readonly closeGraceMs?: number;
   /**
-   * What `actor.history()` keeps, or false to keep nothing. Each actor keeps its last `eventsMax` events, by default
+   * What `actor.history()` keeps, or false to keep nothing. Each actor keeps its last `eventsMax` events, at first
    * 50 and at most 10,000. Without `payloads`, it keeps only their types and errors.
    */
   readonly history?: Partial<HistorySettings> | boolean;
@@ -158,9 +162,12 @@ export interface ResolvedSettings extends Required<Omit<ActorSettings, 'emitted'
   /** Undefined leaves the stored value in effect. */
   readonly emitted?: EmittedSettings | false;
   readonly supervision: Supervision;
-  readonly history: HistorySettings | false;
-  readonly retention: RetentionSettings;
+  readonly history: WithStored<HistorySettings, 'eventsMax'> | false;
+  readonly retention: WithStored<RetentionSettings, 'keysMs'>;
 }
+
+/** Makes a setting optional whose stored value applies if it is omitted. See `StoredLimits`. */
+type WithStored<Settings, Name extends keyof Settings> = Omit<Settings, Name> & Partial<Pick<Settings, Name>>;
 
 export const EMITTED_EVENTS_MAX = 100_000;
 
@@ -204,11 +211,10 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
 export const PARTITIONS_RULE: Rule = whole(1, 1024);
 
 const SUPERVISION: Supervision = { restartsMax: 0, backOffMs: 100 };
-const HISTORY: HistorySettings = { eventsMax: 50, payloads: false };
-const RETENTION: RetentionSettings = {
+const HISTORY: WithStored<HistorySettings, 'eventsMax'> = { payloads: false };
+const RETENTION: ResolvedSettings['retention'] = {
   doneMs: Number.POSITIVE_INFINITY,
   failedMs: Number.POSITIVE_INFINITY,
-  keysMs: 24 * 3_600_000,
 };
 
 /** @throws BadOptionError if `retention` names an unknown machine. The intended one might lose its actors too early. */

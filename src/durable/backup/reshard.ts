@@ -9,6 +9,7 @@ import { KEY_RECORD, keyWrites, placementOf } from '../data/key-record.ts';
 import { neededLevelWrite, readNeededLevel } from '../data/needed-level.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
+import { restoreLimits } from '../data/stored-limits.ts';
 import { STORED_START } from '../data/stored-starts.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
 import { excused } from '../messages/attempts/attempt-starts.ts';
@@ -116,7 +117,7 @@ export class Reshard {
       // A coordinator that has had an earlier run grants no permit until it knows the waiters of all shards.
       if (this.#hasWaiters) writes.push(put([TABLES.quotaEpoch], 0));
       if (offsetFloor > 0) writes.push(put([TABLES.offsetFloor], offsetFloor));
-      writes.push(RESTORE_MARK);
+      writes.push(RESTORE_MARK, ...restoreLimits(sources));
       if (emittedMaxes.length > 0) writes.push(put([TABLES.emittedMax], Math.max(...emittedMaxes)));
       for (const [machine, record] of machines) writes.push(machineWrite(machine, record));
       for (const write of index.finish(indexes, sourceRun, this.#run)) writes.push(write);

@@ -26,6 +26,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   offsetFloor: 'shard',
   restoreFloor: 'dropped',
   emittedMax: 'shard',
+  limits: 'shard',
   summary: 'summary',
   group: 'dropped',
   member: 'dropped',

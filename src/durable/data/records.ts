@@ -35,6 +35,8 @@ export const TABLES = {
   restoreFloor: 'restoreFloor',
   /** `[]`: the `eventsMax` of the last `emitted` option, or 0 for `false`. */
   emittedMax: 'emittedMax',
+  /** `[]`: the `StoredLimits`. Missing as long as they have been the defaults. */
+  limits: 'limits',
   /** `[machine, id]`: the actor's `Summary`. */
   summary: 'is',
   /** `[group]`: the machine, status, state and number of the actors in a group. */

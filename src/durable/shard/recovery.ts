@@ -43,6 +43,7 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.offsetFloor],
   [TABLES.restoreFloor],
   [TABLES.emittedMax],
+  [TABLES.limits],
   [TABLES.runs],
   [TABLES.unmeasured],
   [TABLES.sessionCounters, 'client'],

@@ -3,6 +3,7 @@ import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../a
 import type { ReadyToStop } from '../../../actors/core/program.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../machines/shared/statechart.ts';
+import { openLimits } from '../data/stored-limits.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
 import type { ShardOptions } from './assembly/setup.ts';
 import { beginRun } from './probation/records.ts';
@@ -89,6 +90,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
             ...raiseLevel(reads.journal, options.raiseFormat),
             ...upgradeJournal(reads.journal, nodes),
             ...openEventLogs(reads.journal, options),
+            ...openLimits(reads.journal, options.settings),
           ]
         : [];
       if (backend.probation)

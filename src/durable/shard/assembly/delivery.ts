@@ -31,7 +31,7 @@ export function assembleDelivery({ options }: Setup, parts: WithLifecycle) {
     reads,
     clock,
     durability,
-    keysMs: settings.retention.keysMs,
+    keysMs: parts.keysMs,
   });
   const held = new HeldInputs(backend.inbox);
   const retention = new Retention(

@@ -18,12 +18,11 @@ export type WithQueries = ReturnType<typeof assembleQueries>;
 /** Creates the parts that serve inquiries, reads of emitted events, and backups. */
 export function assembleQueries({ options }: Setup, parts: WithDelivery) {
   const { nodes, backend, settings, run, timeMs } = options;
-  const { history } = settings;
   const { isDurable, fitsKey, snapshot } = backend;
   const { clock, transaction, durability, records, notices, reads, journal, nonce, arrivals } = parts;
   const { entries, index, repair, eventsMax, logs, directory, executors, limiter, monitor } = parts;
   const { probation, interruptions, starts, summaryOf, activations, runner, stranded, reindex } = parts;
-  const { deploys, balancer, intake, senders, outbox } = parts;
+  const { deploys, balancer, intake, senders, outbox, history } = parts;
   const lists = new Lists({
     directory,
     index,

@@ -1,3 +1,4 @@
+import { limitsOf } from '../../data/stored-limits.ts';
 import { ActorIndex } from '../state/actor-index.ts';
 import { ActorRows } from '../state/actor-rows.ts';
 import { Directory } from '../state/directory.ts';
@@ -38,7 +39,9 @@ export function assembleState({ options }: Setup, parts: WithStorage) {
     mayHaveUnindexedRuns,
     timeMs,
   });
-  const histories = new Histories({ history: settings.history, durability }, timeMs);
+  const { keysMs, historyMax } = limitsOf(journal, settings);
+  const history = settings.history && { ...settings.history, eventsMax: historyMax };
+  const histories = new Histories({ history, durability }, timeMs);
   const eventsMax = emittedMaxOf(journal, settings) || undefined;
   const logs = new EventLogs({ journal, transaction, clock, eventsMax, durability, nonce });
   const directory = new Directory({
@@ -52,5 +55,5 @@ export function assembleState({ options }: Setup, parts: WithStorage) {
     reads,
     replies,
   });
-  return { ...parts, entries, rows, index, repair, histories, eventsMax, logs, directory };
+  return { ...parts, entries, rows, index, repair, keysMs, history, histories, eventsMax, logs, directory };
 }

@@ -7,7 +7,7 @@ import { bytesOfStep, chunksOf, detailsOf, type History, STEPS, type Step } from
 import type { HistoryPage } from '../../messages/inquiries.ts';
 import type { MachineOperation } from '../../messages/operations.ts';
 import { NO_STATE } from '../../messages/summary.ts';
-import type { HistorySettings, ResolvedSettings } from '../../settings.ts';
+import type { HistorySettings } from '../../settings.ts';
 import type { Durability } from '../durability.ts';
 import type { ManagedActor } from './managed-actor.ts';
 
@@ -15,7 +15,10 @@ import type { ManagedActor } from './managed-actor.ts';
 const TAIL = { countMax: 8, bytesMax: 512 };
 const PAGE_BYTES_MAX = 1024 * 1024;
 
-type Settings = Pick<ResolvedSettings, 'history'> & { readonly durability: Durability };
+interface Settings {
+  readonly history: HistorySettings | false;
+  readonly durability: Durability;
+}
 
 /** Records the macrosteps of a shard's actors. The caller must mark the actor's record as changed. */
 export class Histories {

@@ -1,6 +1,6 @@
 import { type ActorKey, keyOf, machineOf, uniqueName } from '../../messages/addresses.ts';
 import type { ActorStatus, IndexStatus } from '../../messages/summary.ts';
-import type { RetentionSettings } from '../../settings.ts';
+import type { ResolvedSettings } from '../../settings.ts';
 import type { ExpiredActors } from '../delivery/intake.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import { isKeptLink, type KeptCallees } from '../mailboxes/kept-callees.ts';
@@ -34,7 +34,7 @@ export class Retention implements ExpiredActors {
   readonly #done: ExpiryOf;
   readonly #failed: ExpiryOf;
 
-  constructor(options: RetentionOptions, settings: RetentionSettings) {
+  constructor(options: RetentionOptions, settings: ResolvedSettings['retention']) {
     const { index, directory, kept, clock } = options;
     this.#options = options;
     this.#done = startExpiries(options, settings, 'done');
@@ -77,7 +77,7 @@ type ExpiryOf = (key: ActorKey) => Expiry | undefined;
 
 function startExpiries(
   options: RetentionOptions,
-  settings: RetentionSettings,
+  settings: ResolvedSettings['retention'],
   status: 'done' | 'error',
 ): ExpiryOf {
   const field = status === 'done' ? 'doneMs' : 'failedMs';

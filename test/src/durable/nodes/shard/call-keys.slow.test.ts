@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Reshard } from '../../../../../src/durable/backup/reshard.ts';
 import { TABLES } from '../../../../../src/durable/data/records.ts';
 import type { Numbered } from '../../../../../src/durable/messages/client-messages.ts';
 import { ActorSystem } from '../../../../../src/durable/system/actor-system.ts';
@@ -298,6 +299,47 @@ describe('calls with an idempotency key', () => {
     await world.pass(KEYS_MS + 1000);
     expect(records()).to.deep.equal([0, 0, 0]);
   });
+
+  for (const [title, options, isKept] of [
+    ['are kept, as is the history, by a process that omits the options', {}, true],
+    [
+      'are kept by a process that gives only other parts of the options',
+      { retention: { doneMs: 1 }, history: true },
+      true,
+    ],
+    [
+      'expire, as does the history, under lower limits',
+      { retention: { keysMs: 1000 }, history: { eventsMax: 50 } },
+      false,
+    ],
+  ] as const)
+    it(`${title}, even after a restore`, async () => {
+      await using first = await withDesk({
+        retention: { keysMs: Number.POSITIVE_INFINITY },
+        history: { eventsMax: 100 },
+      });
+      for (let count = 0; count < 80; count++) await first.request('count', `${count}`);
+      await first.world.pass(100);
+      const reshard = new Reshard(1, { shards: 1, run: 0 });
+      const records = Array.from(
+        first.world.host.diskOf('0').records.from(''),
+        ({ key, value }) => [key, value] as const,
+      );
+      await using world = await ShardWorld.start({
+        ...options,
+        instruments: [loadingOnDemand(1, { delayMsMax: 5 })],
+      });
+      await world.until(world.system.crash(0));
+      for (const write of [reshard.add(0, records), reshard.finish(0)].flat(2))
+        world.host.diskOf('0').write(write);
+      await world.pass(25 * 3_600_000);
+      await world.until(world.system.restart(0));
+      const desk = world.system.get('desk', 'a');
+      await world.until(desk.ask({ type: 'release' }));
+      const reply = await world.until(desk.request({ type: 'count' }, keyed('0')));
+      const history = await world.until(Array.fromAsync(desk.history()));
+      expect([reply, history.length]).to.deep.equal(isKept ? [1, 82] : [81, 50]);
+    });
 
   it('store a large reply once, and fetch it again after a crash, but never with a second effect', async () => {
     await using test = await withDesk();
