@@ -120,8 +120,8 @@ export interface ActorSettings extends CallerSettings {
    * Rejects events from callers with `SYNOD_MAILBOX_FULL` while an actor has this many unprocessed events. Defaults
    * to 10,000.
    *
-   * Events from other actors may exceed the limit, unless they go to a durable function. A function keeps at most
-   * this many events that it has not yet received.
+   * Events from other actors may exceed the limit. For a durable function, the limit also counts the events that it has
+   * not yet received.
    */
   readonly mailboxMax?: number;
   /**

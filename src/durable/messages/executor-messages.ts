@@ -169,7 +169,7 @@ export interface DeliverTask extends WorkTask {
   readonly afterTimersMs?: number | undefined;
   /** The children that these macrosteps start get numbers above this one. */
   readonly childFloor?: number | undefined;
-  /** Whether it is too late to reject the event, because its caller has received a reply or its key is stored. */
+  /** Whether it is too late to reject the event, because its caller has a reply, its key is stored, or it is retried. */
   readonly isAcknowledged?: boolean | undefined;
   /** Whether an earlier activation may have run this macrostep, and the attempts that it starts. */
   readonly isRepeat?: boolean | undefined;

@@ -30,6 +30,7 @@ export interface InstanceFunctionsOptions
       | 'isCancelQueued'
       | 'unsavedMacrosteps'
       | 'warnOnce'
+      | 'failMacrostep'
     >
   > {
   readonly key: ActorKey;
@@ -164,6 +165,10 @@ export class InstanceFunctions implements StepsHost {
 
   deadLetter(actor: AnyActorRef, event: EventObject, reason: DeadLetterReason): void {
     this.#options.deadLetter?.(this.#addresses.pathOf(actor), event, reason);
+  }
+
+  failMacrostep(error: Error): void {
+    this.#options.failMacrostep?.(error);
   }
 
   beginAdapting(): boolean {

@@ -327,7 +327,7 @@ export class Driver implements HostedDriver {
       return false;
     }
     this.#children.stop(FAILURE);
-    this.#events.refuseExcess();
+    this.#events.refuseExcess(end !== undefined);
     if (end !== undefined) {
       this.#work.finish();
       this.#close('ended');

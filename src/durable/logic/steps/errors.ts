@@ -24,6 +24,15 @@ export class FunctionTooLargeError extends SynodError {
   }
 }
 
+export class EventTooLargeError extends SynodError {
+  constructor(type: string) {
+    super(
+      'SYNOD_RECORD_TOO_LARGE',
+      `the function has no room for the event '${type.slice(0, 200)}', because its results and events are too close to the size limit of an actor. Retry the actor to use the room that is reserved for results, or retry with skip to drop the event. Store large data elsewhere, and send its key`,
+    );
+  }
+}
+
 interface Start {
   readonly kind: 'starts';
   readonly step: StepName;

@@ -43,7 +43,7 @@ export interface StepsHost {
   readonly space: Space;
   /** With this many unreceived events, a function rejects the senders that are waiting. */
   readonly eventsMax: number;
-  /** Whether the current event has already been acknowledged to its sender. */
+  /** Whether the current event has already been acknowledged to its sender, or a retry repeats it. */
   readonly isAcknowledged: boolean;
   /** Whether a caller is waiting to learn if the current event is accepted. */
   readonly isAwaited: boolean;
@@ -69,6 +69,8 @@ export interface StepsHost {
   /** Returns the name of the function in limits and reports. */
   nameOf(actor: AnyActorRef): string;
   deadLetter(actor: AnyActorRef, event: EventObject, reason: DeadLetterReason): void;
+  /** Fails the whole actor, and rolls its macrostep back. No `catch` or `onError` sees the error. */
+  failMacrostep(error: Error): void;
   /**
    * Announces that the rest of the step tries new code on stored results. If that hangs, the actor is stranded.
    * Returns false, and strands it now, if such code has already hung too often.

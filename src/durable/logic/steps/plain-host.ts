@@ -27,6 +27,7 @@ export const PLAIN_HOST: StepsHost = {
   afterJobs: (run) => void jobsAndTicks().then(run),
   nameOf: () => '',
   deadLetter: ignore,
+  failMacrostep: ignore,
   beginAdapting: () => true,
   refuse: () => false,
   noteChange: ignore,

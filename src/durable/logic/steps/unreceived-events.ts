@@ -6,6 +6,7 @@ import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import { REPLY_TO, replyWithError } from '../responses.ts';
 import type { Call } from './call.ts';
+import { EventTooLargeError } from './errors.ts';
 import type { StepsHost } from './host.ts';
 import type { ReceiveRequest } from './requests.ts';
 import type { Room } from './room.ts';
@@ -65,12 +66,10 @@ export class UnreceivedEvents {
       this.#refuse(event);
       return;
     }
-    const isForRoot = parentOf(this.#self) === undefined;
     // As in a mailbox, the number of events is limited only for senders that receive the error.
-    const isRejectable = REPLY_TO in event || (host.isAwaited && isForRoot);
-    const isTooMany = isRejectable && this.list.length >= host.eventsMax;
+    const isTooMany = this.#isRejectable(event) && this.list.length >= host.eventsMax;
     const isExcess = isTooMany || bytes > room.eventBytes(this.#bytes);
-    const isPromised = host.isAcknowledged && isForRoot;
+    const isPromised = host.isAcknowledged && this.#isRoot;
     if (isExcess && !isPromised) this.#excess.add(event);
     room.use(bytes);
     this.#bytes += bytes;
@@ -106,7 +105,10 @@ export class UnreceivedEvents {
     return undefined;
   }
 
-  refuseExcess(): void {
+  /** @param hasEnded Whether the function has ended, so that it needs no room for the events that cannot be rejected. */
+  refuseExcess(hasEnded: boolean): void {
+    if (hasEnded)
+      for (const event of this.#excess) if (!this.#isRejectable(event)) this.#excess.delete(event);
     if (this.#excess.size === 0) return;
     this.list = this.list.filter((event) => !this.#excess.has(event));
     for (const event of this.#excess) {
@@ -128,7 +130,21 @@ export class UnreceivedEvents {
     this.#excess.clear();
   }
 
+  get #isRoot(): boolean {
+    return parentOf(this.#self) === undefined;
+  }
+
+  /** Returns whether the sender of an event would learn of its rejection. */
+  #isRejectable(event: EventObject): boolean {
+    return REPLY_TO in event || (this.#host.isAwaited && this.#isRoot);
+  }
+
+  /** Rejects an event, or else fails the actor, which keeps that event and its mailbox for a retry. */
   #refuse(event: EventObject): void {
+    if (!this.#isRejectable(event)) {
+      this.#host.failMacrostep(new EventTooLargeError(event.type));
+      return;
+    }
     this.#host.deadLetter(this.#self, event, 'full');
     const message =
       'the function has mailboxMax events that it has not received, or no room for this one. Send the event again later';

@@ -254,7 +254,9 @@ export class Activations {
       operation: sent,
       origin,
       isObserved: this.#options.streams.isObserved(actor.name),
-      isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
+      isAcknowledged:
+        entry.retry !== undefined ||
+        ((operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined),
       isRepeat: entry.wasSent,
       acceptedMs: entry.acceptedMs,
       idleUntil: waitsForDisk ? this.#store(sequence) : undefined,

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createMachine, forwardTo } from 'xstate';
-import { fromSteps } from '../../../../src/durable/logic/index.ts';
+import { actorOf, fromSteps } from '../../../../src/durable/logic/index.ts';
 import { type Body, fails, recorder, started } from './harness.ts';
 
 const MIB = 1024 * 1024;
@@ -226,6 +226,53 @@ describe('the unreceived events of a function', () => {
     expect(await outcomeOf(actor.send({ type: 'noise' }, { idempotencyKey: 'k' }))).to.equal(FULL);
     await actor.send({ type: 'go', isRight: true });
     expect((await output()).isRight).to.equal(true);
+  });
+
+  /** Sends items of 3 MiB to the function, which has room for three of them. */
+  const bulkSender = createMachine({
+    on: {
+      go: {
+        actions: ({ self, event: { number } }) =>
+          actorOf(self, 'run', '1').send({ type: 'item', number, body: 'b'.repeat(3 * MIB) }),
+      },
+    },
+  });
+
+  it('fail the actor if one from another actor does not fit, and all arrive after a retry', async () => {
+    const { system, actor, output, failures } = await started(collector, {
+      machines: { sender: bulkSender },
+    });
+    const sender = await system.start('sender', { id: '1' });
+    for (const number of [1, 2, 3, 4]) await sender.send({ type: 'go', number });
+    await system.crash();
+    expect(failures.map(({ code }) => code)).to.deep.equal(['SYNOD_RECORD_TOO_LARGE']);
+    await actor.retry();
+    await actor.send({ type: 'begin' });
+    expect(await output()).to.deep.equal([1, 2, 3, 4]);
+  });
+
+  it('stay with the failed actor beyond its size limit, until each is skipped', async () => {
+    const { system, actor, output } = await started(collector, { machines: { sender: bulkSender } });
+    const sender = await system.start('sender', { id: '1' });
+    for (const number of [1, 2, 3, 4, 5, 6]) await sender.send({ type: 'go', number });
+    await actor.retry();
+    expect(await outcomeOf(actor.retry())).to.equal('SYNOD_RECORD_TOO_LARGE');
+    expect(await actor.describe()).to.include({ status: 'error', mailboxDepth: 1 });
+    for (const _ of [5, 6]) await actor.retry({ skip: true });
+    await actor.send({ type: 'begin' });
+    expect(await output()).to.deep.equal([1, 2, 3, 4]);
+  });
+
+  it('fail the parent of the function, unseen by its onError, if a forwarded one does not fit', async () => {
+    const parent = createMachine({
+      invoke: { id: 'work', src: fromSteps(collector), onError: { actions: () => {} } },
+      on: { item: { actions: forwardTo('work') } },
+    });
+    const { system, failures } = await started(collector, { machines: { parent } });
+    const actor = await system.start('parent', { id: '1' });
+    for (const number of [1, 2, 3, 4]) await actor.send({ type: 'item', number, body: 'b'.repeat(3 * MIB) });
+    expect(failures.map(({ code }) => code)).to.deep.equal(['SYNOD_RECORD_TOO_LARGE']);
+    expect((await actor.describe()).status).to.equal('error');
   });
 
   it('are kept beyond mailboxMax if another actor or a parent has sent them', async () => {
