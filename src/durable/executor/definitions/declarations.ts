@@ -5,7 +5,7 @@ import { functionOf } from '../../logic/steps/definition.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
 import { providedGuards } from '../module/provided-guards.ts';
 import { machineOf } from './logic-kinds.ts';
-import { kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
+import { hasSameOutline, kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
 import { alwaysExits, isComplete } from './state-tree.ts';
 
 /** XState derives such an id from the position of the invocation. */
@@ -31,7 +31,7 @@ export interface DeclaredInvocation {
   readonly name: string;
   /** Empty if the logic has no implementation. */
   readonly kind: LogicKind | '';
-  /** How many other states invoked the same `id` or named logic. Undefined if that was not stored. */
+  /** How many other states invoked the same `id` or logic. Undefined if that was not stored. */
   readonly namesakes?: number | undefined;
   // The remaining properties are profiles.
   readonly code: string;
@@ -73,6 +73,7 @@ type EncodedInvocation = [
 ];
 
 const encodings = new WeakMap<AnyStateNode, { readonly pending: string; readonly done: string }>();
+const invokedCodes = new WeakMap<AnyStateNode, readonly string[]>();
 
 /** Returns the stored form of a state's declaration, or an empty string if the state declares nothing. */
 function encodedDeclarationOf(state: AnyStateNode, isDone: boolean): string {
@@ -151,11 +152,23 @@ export function fingerprintOf(machine: AnyStateMachine): string {
   return signatureOf(JSON.stringify(parts));
 }
 
-/** Returns the states of a machine that invoke the given `id` or named logic. */
-export function statesInvoking({ root }: AnyStateMachine, id: string, name: string): AnyStateNode[] {
+/** Returns the states of a machine that invoke the given `id` or named logic. Without either, the code has to look alike. */
+export function statesInvoking(
+  { root }: AnyStateMachine,
+  { id, name, code }: Pick<DeclaredInvocation, 'id' | 'name' | 'code'>,
+): AnyStateNode[] {
+  if (name === '' && GENERATED_ID.test(id))
+    return statesOf(root).filter((state) => codesOf(state).some((other) => hasSameOutline(code, other)));
   // A generated id stands for a position, and so identifies nothing in another state.
   return statesOf(root).filter(({ invoke }) =>
     invoke.some((other) => other.src === name || (other.id === id && !GENERATED_ID.test(id))),
+  );
+}
+
+/** Returns the profiles of the logic that a state invokes. */
+function codesOf(state: AnyStateNode): readonly string[] {
+  return invokedCodes.getOrInsertComputed(state, () =>
+    state.invoke.map((_, index) => profileOf(invokedLogicOf(state, index))),
   );
 }
 
@@ -211,6 +224,7 @@ function encodeInvocation(state: AnyStateNode, index: number): EncodedInvocation
   const { id, src, input } = state.invoke[index]!;
   const logic = invokedLogicOf(state, index);
   const name = String(src).startsWith('xstate.invoke.') ? '' : String(src);
+  const code = codesOf(state)[index]!;
   const outcomes = ['done.actor', 'error.actor', 'snapshot'].map(
     (kind) => state.transitions.get(`xstate.${kind}.${id}`) ?? [],
   );
@@ -218,10 +232,10 @@ function encodeInvocation(state: AnyStateNode, index: number): EncodedInvocation
     id,
     name,
     logic === undefined ? '' : kindOf(logic),
-    profileOf(logic),
+    code,
     profileOf(input),
     profileOf(outcomes.map(partsOf)),
-    statesInvoking(state.machine, id, name).filter((other) => other !== state).length,
+    statesInvoking(state.machine, { id, name, code }).filter((other) => other !== state).length,
   ];
 }
 

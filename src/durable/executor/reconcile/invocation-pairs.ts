@@ -154,7 +154,7 @@ function mayBeRebuilt(
 /** A running invocation that has moved to an inactive state would be cancelled, and run there with a new key. */
 function checkHasNotMoved(old: OldInvocation, { machine, states }: Comparison): void {
   if (!isRunning(old) || old.namesakes === undefined) return;
-  const others = statesInvoking(machine, old.id, old.name).filter((state) => state !== old.state.current);
+  const others = statesInvoking(machine, old).filter((state) => state !== old.state.current);
   const inactive = others.filter((state) => !states.includes(state));
   if (others.length <= old.namesakes || inactive.length === 0) return;
   throw new UnsafeEditError(

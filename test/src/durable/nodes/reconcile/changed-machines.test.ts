@@ -352,9 +352,11 @@ describe('reconciling an actor with a changed machine', () => {
         moduleOf({ version, initial: 'a', states: { a, c } }, named('x', 'y'));
       const check = { invoke: { src: 'y', id: 'check', onDone: 'c' } };
 
-      for (const by of ['name', 'id'])
+      for (const by of ['name', 'id', 'inline logic'])
         it(`reports a running invocation that has moved there with its ${by}, until a migration follows it`, () => {
-          const charge = { invoke: by === 'id' ? { id: 'job', src: actor.promise('x') } : { src: 'x' } };
+          const charge = {
+            invoke: { src: by === 'name' ? 'x' : actor.promise('x'), ...(by === 'id' && { id: 'job' }) },
+          };
           actor.start(steps(charge, {}, '1'));
           expect(() => actor.deploy(steps(check, charge))).to.throw("of 'a' has moved to 'c'");
           actor.deploy(migrating(steps(check, charge), to('c')));
@@ -368,11 +370,12 @@ describe('reconciling an actor with a changed machine', () => {
         expect(actor.live.map(({ name }) => name)).to.deep.equal(['y']);
       });
 
-      it('cancels a removed invocation whose logic another state already invoked', () => {
-        const charge = { invoke: { src: 'x' } };
-        actor.start(steps(charge, charge, '1')).deploy(steps({}, charge));
-        expect(actor.live).to.deep.equal([]);
-      });
+      for (const form of ['named', 'inline'])
+        it(`cancels a removed invocation whose ${form} logic another state already invoked`, () => {
+          const charge = { invoke: { src: form === 'named' ? 'x' : actor.promise('x') } };
+          actor.start(steps(charge, charge, '1')).deploy(steps({}, charge));
+          expect(actor.live).to.deep.equal([]);
+        });
     });
 
     it('keeps the key of an invocation that moves to a new child state', () => {
