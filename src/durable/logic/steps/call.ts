@@ -1,3 +1,4 @@
+import type { CallPromise } from './call-promise.ts';
 import type { CalleeRequest, CodeRequest, MessageRequest, ReceiveRequest, Request } from './requests.ts';
 import type { CallContext } from './scope.ts';
 import type { Result } from './step-log.ts';
@@ -15,6 +16,7 @@ export interface Call<Asked extends Request = Request> {
   /** The message as it was at the time of the call, and the async context for the code of a step. */
   readonly message: unknown;
   readonly context: CallContext | undefined;
+  readonly promise: CallPromise;
   settle(result: Result): void;
 }
 
@@ -41,6 +43,11 @@ export function startsCallee(call: Call): call is Call<CalleeRequest> {
 
 export function sendsMessage(call: Call): call is Call<MessageRequest> {
   return 'effect' in call.request;
+}
+
+/** Returns whether a call runs code or involves another actor, and is aborted when the function returns. */
+export function hasEffect({ request: { kind } }: Call): boolean {
+  return kind === 'step' || kind === 'call' || kind === 'request';
 }
 
 export function needsChild({ request }: Call): boolean {

@@ -61,8 +61,13 @@ export function stepNamesOf({ run, job }: FunctionCode): string[] | undefined {
   return names.every((name) => name !== undefined) ? [...new Set(names)] : undefined;
 }
 
-/** The event with which an actor applies what its function has asked for. It is never stored. */
+/** The event with which an actor applies what its function has asked for. */
 export const ADVANCE: EventObject = { type: 'synod.steps.advance' };
+
+export interface AdvanceEvent extends EventObject {
+  /** The signature of a function that something other than a step has woken, possibly after its actor was evicted. */
+  readonly strayedCode?: string;
+}
 
 /** The type of the event that ends the timer of a step. It is stored with the timer. */
 export const DUE = 'synod.steps.due';

@@ -2,6 +2,7 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
 import type { Attempts } from '../retry/progress.ts';
+import { receivesEvent } from './call.ts';
 import type { Cancellation, Ending } from './cancellation.ts';
 import { DUE, type DueEvent, FAILURE } from './definition.ts';
 import type { StepsHost } from './host.ts';
@@ -80,7 +81,7 @@ export class DriverInputs {
       this.#children.stop(child);
       if (key === undefined) return;
       if (isEarly || this.#progress.postponesTimerOf(key)) this.#progress.execution.changed.add(key);
-      else this.#end(key, { status: 'done' });
+      else this.#end(key, this.#resultAtTimer(key));
     } else {
       this.#cause = event.type === CANCEL ? 'result' : 'event';
       this.#events.add(event);
@@ -115,6 +116,14 @@ export class DriverInputs {
     // One event at a time, because the winner of a race may abort another `receive`.
     do yield* this.#progress.continue(isLoading);
     while (this.#passNext());
+  }
+
+  /** The function may still await a `receive` that has lost a race, which must not miss an event that arrived in time. */
+  #resultAtTimer(key: string): Result {
+    const call = this.#progress.execution.waiting.get(key);
+    const isLoser = call !== undefined && receivesEvent(call) && call.promise.hasLostRace;
+    const taken = isLoser ? this.#events.take([call]) : undefined;
+    return taken?.result ?? { status: 'done' };
   }
 
   #passNext(): boolean {

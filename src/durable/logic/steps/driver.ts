@@ -7,6 +7,7 @@ import { gates } from '../gated-machine.ts';
 import { Cancellation } from './cancellation.ts';
 import {
   ADVANCE,
+  type AdvanceEvent,
   CANCELLED,
   FAILURE,
   type FunctionCode,
@@ -212,6 +213,8 @@ export class Driver implements HostedDriver {
     if (event.type !== ADVANCE.type) {
       this.#inputs.accept(event);
       if (this.#state === 'waiting') this.#drive(this.#inputs.continue());
+    } else if (this.#reportsStray(event)) {
+      this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
     }
     // A function that the event does not wake needs no second transition.
     while (this.#state === 'waiting' && this.#advance()) this.#drive(this.#inputs.continue());
@@ -229,12 +232,20 @@ export class Driver implements HostedDriver {
 
   strayed(): void {
     if (this.#state !== 'waiting' && this.#state !== 'continuing') return;
+    const strayedCode = this.#environment.definition.signature;
+    const event: AdvanceEvent = this.#fatal === undefined ? { ...ADVANCE, strayedCode } : ADVANCE;
     this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
-    this.#scope.self.send(ADVANCE);
+    this.#scope.self.send(event);
   }
 
   stranded(): void {
     this.#enter('stranded');
+  }
+
+  /** A retry delivers the report again, and a deploy may have corrected the code since. */
+  #reportsStray({ strayedCode }: AdvanceEvent): boolean {
+    const { definition, isRetried } = this.#environment;
+    return strayedCode === definition.signature && !isRetried;
   }
 
   #enter(state: DriverState): void {

@@ -3,7 +3,8 @@ import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { CancelledError } from '../actor-errors.ts';
 import { isDataLoss } from '../errors.ts';
 import { type Scope, scope } from '../scope.ts';
-import type { Call } from './call.ts';
+import { type Call, hasEffect } from './call.ts';
+import { CallPromise } from './call-promise.ts';
 import { type CallName, describeCall, isCancellation, type StepsDefinition } from './definition.ts';
 import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
@@ -59,6 +60,9 @@ export class Execution {
   readonly answers: StoredAnswer[] = [];
   /** The keys of the calls that the function has made or aborted, until their steps have been started or stopped. */
   readonly changed: Set<string> = new Set();
+  /** The calls of `receive` that the function was still awaiting when it called the next one with their name and id. */
+  readonly overtaken: WeakSet<Call> = new WeakSet();
+  lastOvertaken: Call | undefined;
   hasStarted = false;
   /** How many results the function has received. */
   turn = 0;
@@ -152,6 +156,12 @@ export class Execution {
     return [...this.waiting.values()].filter(({ key }) => this.#log.isNew(key));
   }
 
+  /** The calls that have work to do, that are pending or have failed, and that the function has never awaited. */
+  get droppedCalls(): Call[] {
+    const calls = [...this.handledFailures, ...this.failures, ...this.waiting.values()];
+    return calls.filter((call) => hasEffect(call) && !call.promise.isAwaited);
+  }
+
   /**
    * Runs the function until it waits only for steps that have no result. Yields whenever promise jobs must run.
    * @param hidden The keys of results that the function never receives.
@@ -201,9 +211,16 @@ export class Execution {
     const call = (): unknown =>
       captureContext().runInAsyncScope(() => scope.run(this.#scope, definition.run, steps));
     new Promise((resolve) => resolve(call())).then(
-      (output) => end({ status: 'done', output }),
+      (output) => end(this.#resultOfReturn(output)),
       (error) => end({ status: 'error', error: services.explain(error, this.#scope) }),
     );
+  }
+
+  /** A return would drop the work that the function has just asked for. After a cancellation, that work still runs. */
+  #resultOfReturn(output: unknown): Result {
+    const dropped = this.droppedCalls.find(({ turn, isReplayed }) => turn === this.turn && !isReplayed);
+    if (dropped === undefined || this.isCancelled) return { status: 'done', output };
+    return { status: 'error', error: new BadStepError(`the ${describeCall(dropped.step)}`, 'unstarted') };
   }
 
   #setState(state: unknown): void {
@@ -331,46 +348,56 @@ export class Execution {
     const key = keyOf(step);
     this.callTurn = this.turn;
     this.#noteFailuresHandled(step);
-    const promise = new Promise((resolve, reject) => {
-      const settle: Call['settle'] = ({ status, output, error }) => {
-        this.waiting.delete(key);
-        this.insertions.delete(call);
-        signal?.removeEventListener('abort', abort);
-        if (status === 'done') resolve(output);
-        else reject(error);
-      };
-      const abort = (): void => {
-        this.#checkAwake();
-        this.changed.add(key);
-        settle({ status: 'aborted', error: signal?.reason });
-      };
-      const stored = this.#log.get(key);
-      const isFinished = hasResult(stored);
-      const message = isFinished ? undefined : this.#messageOf(request);
-      const context = isFinished || request.kind !== 'step' ? undefined : captureContext();
-      const call: Call = {
-        key,
-        step,
-        request,
-        turn: this.turn,
-        isReplayed: isFinished,
-        message,
-        context,
-        settle,
-      };
-      this.ahead.delete(key);
-      if (this.#isInsertion(key, stored))
-        this.insertions.add(call, this.last === undefined ? 0 : this.#orderOf(this.last.key));
-      this.waiting.set(key, call);
-      this.calls.push(call);
-      if (isFinished) this.#addReady(key);
-      else this.changed.add(key);
-      if (signal?.aborted) abort();
-      else signal?.addEventListener('abort', abort);
-    });
+    if (step.kind === 'receive') this.#noteOvertaken(step);
+    const { promise, resolve, reject } = CallPromise.withResolvers();
+    const settle: Call['settle'] = ({ status, output, error }) => {
+      this.waiting.delete(key);
+      this.insertions.delete(call);
+      signal?.removeEventListener('abort', abort);
+      if (status === 'done') resolve(output);
+      else reject(error);
+    };
+    const abort = (): void => {
+      this.#checkAwake();
+      this.changed.add(key);
+      settle({ status: 'aborted', error: signal?.reason });
+    };
+    const stored = this.#log.get(key);
+    const isFinished = hasResult(stored);
+    const message = isFinished ? undefined : this.#messageOf(request);
+    const context = isFinished || request.kind !== 'step' ? undefined : captureContext();
+    const call: Call = {
+      key,
+      step,
+      request,
+      turn: this.turn,
+      isReplayed: isFinished,
+      message,
+      context,
+      promise: promise as CallPromise,
+      settle,
+    };
+    this.ahead.delete(key);
+    if (this.#isInsertion(key, stored))
+      this.insertions.add(call, this.last === undefined ? 0 : this.#orderOf(this.last.key));
+    this.waiting.set(key, call);
+    this.calls.push(call);
+    if (isFinished) this.#addReady(key);
+    else this.changed.add(key);
+    if (signal?.aborted) abort();
+    else signal?.addEventListener('abort', abort);
     // The function may await the step later, or never.
-    promise.catch(ignore);
+    call.promise.allowRejection();
     return promise;
+  }
+
+  /** A loop that repeats a pending `receive` has probably left that one behind in a race. */
+  #noteOvertaken(step: StepName): void {
+    const earlier = this.waiting.get(keyOf({ ...step, number: (step.number ?? 1) - 1 }));
+    if (earlier === undefined || earlier.turn === this.turn) return;
+    if (!earlier.promise.isAwaited || earlier.promise.hasLostRace) return;
+    this.overtaken.add(earlier);
+    this.lastOvertaken = earlier;
   }
 
   /** A function that makes a call after some failures has handled them. */

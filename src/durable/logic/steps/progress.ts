@@ -9,6 +9,7 @@ import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import type { OperatorRetries } from './operator-retries.ts';
 import type { ReceiveRequest } from './requests.ts';
+import { BadStepError } from './scope.ts';
 import { type Entry, keyOf, type StepLog } from './step-log.ts';
 import type { StepRegistrar } from './step-registrar.ts';
 import { isRunning } from './step-states.ts';
@@ -91,6 +92,7 @@ export class Progress {
     for (const answer of execution.answers.splice(0))
       this.#registrar.registerAnswer(answer, this.#earlierCode);
     if (!execution.isBehind) this.#noteCaughtUp();
+    this.#warnOfLostWork();
     yield* this.#handledCallees.update();
   }
 
@@ -117,11 +119,16 @@ export class Progress {
     return this.execution.ahead.has(key) || this.#log.stepOf(key).isDetached === true;
   }
 
-  /** The calls of `receive` that have started. */
+  /**
+   * The calls of `receive` that have started, in the order in which they are offered an event. The loser of a race gets none
+   * until the function awaits it again.
+   */
   get receivers(): Call<ReceiveRequest>[] {
-    return [...this.execution.waiting.values()]
+    const { waiting, overtaken } = this.execution;
+    return [...waiting.values()]
       .filter(receivesEvent)
-      .filter(({ key }) => isRunning(this.#log.get(key)));
+      .filter(({ key, promise }) => isRunning(this.#log.get(key)) && !promise.hasLostRace)
+      .sort((one, other) => Number(overtaken.has(one)) - Number(overtaken.has(other)));
   }
 
   /**
@@ -137,6 +144,22 @@ export class Progress {
     // An inserted wait may never end, so it postpones no timer of another branch.
     const isBlocked = ahead.has(key) || openSteps.some((step) => isInserted(step) && !isWait(step.kind));
     return isBlocked && openSteps.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
+  }
+
+  #warnOfLostWork(): void {
+    const { lastOvertaken, end, waiting } = this.execution;
+    if (lastOvertaken !== undefined && waiting.has(lastOvertaken.key)) this.#warn(lastOvertaken, 'overtaken');
+    if (end?.status !== 'done') return;
+    for (const call of this.execution.droppedCalls) {
+      const status = this.#log.get(call.key)?.status;
+      if (status === 'done' || call.promise.isHandled) continue;
+      this.#warn(call, status === 'error' ? 'failed' : 'unfinished');
+    }
+  }
+
+  #warn({ step: { kind, name } }: Call, problem: 'overtaken' | 'failed' | 'unfinished'): void {
+    const subject = `the ${kind} '${name}' of the function '${this.#registrar.functionName}'`;
+    this.#host.warnOnce(`${problem} ${subject}`, () => new BadStepError(subject, problem));
   }
 
   #newExecution(): Execution {

@@ -7,6 +7,13 @@ const PROBLEMS = {
     'was called inside a step. A completed step never runs again, so nothing within it can be resumed. Call it from the function itself, or from a helper that the function awaits',
   foreign:
     'awaits something other than its steps, such as a timer, a request or a signal that other code aborts, which a restart could not repeat. Move that work into a step, or use `sleep`',
+  unstarted: 'was not awaited, and the function returned before it could start. Await it, or remove the call',
+  unfinished:
+    'was not awaited, and was aborted when the function returned. Await it, or call `catch` on its promise if it need not finish',
+  failed:
+    'has failed, and the function never awaited it. `describe()` shows its error. Await it, or call `catch` on its promise if it may fail',
+  overtaken:
+    'is called again while an earlier call is pending, which can still consume an event. If that call has lost a race, abort it with the option `signal`. Otherwise, give each call its own `id`',
   repeated:
     'would take effect again whenever a durable function runs from its start. Use the `send`, `start` or `reply` that the function receives',
   service:

@@ -183,7 +183,8 @@ export interface Steps<
   ) => Promise<void>;
   /**
    * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
-   * call. A `receive` that loses a `Promise.race` still consumes a later event, unless its `signal` is aborted.
+   * call. A `receive` that has lost a `Promise.race` leaves later events to other calls until the function awaits it again.
+   * If the `receive` or the winner is wrapped in an async helper, abort the loser with its `signal`.
    *
    * @example
    * export const approval = fromSteps(async ({ receive }: Steps<void, { type: 'approve' } | { type: 'reject' }>) => {

@@ -81,6 +81,88 @@ describe('`receive`', () => {
     expect(await output()).to.equal('go');
   });
 
+  for (const [title, options] of [
+    ['', {}],
+    [', before its timeout', { timeoutMs: 1e6 }],
+  ] as const)
+    it(`leaves an event to a later call once it has lost a race${title}`, async () => {
+      const { actor, system, output, warnings } = await started(async ({ sleep, receive }) => {
+        for (let round = 1; round <= 3; round++) {
+          const late = sleep('limit', 1000).then(() => undefined);
+          if (await Promise.race([receive('decision', { type: 'go', ...options }), late])) return round;
+          await sleep('pause', 1000);
+        }
+        return 'ignored';
+      });
+      await system.advance(3500);
+      await system.crash();
+      await actor.send({ type: 'go' });
+      expect(await output()).to.equal(3);
+      expect(warnings).to.deep.equal([]);
+    });
+
+  it('turns an event into a dead letter if only the loser of a race matches it', async () => {
+    const { actor, system, letters } = await started(async ({ sleep, receive }) => {
+      await Promise.race([receive('decision', { type: 'go' }), sleep('limit', 1000)]);
+      await sleep('pause', 1000);
+    });
+    await system.advance(1500);
+    await actor.send({ type: 'go' });
+    await system.advance(1000);
+    expect(letters).to.deep.equal([{ event: { type: 'go' }, reason: 'ended' }]);
+  });
+
+  for (const timeoutMs of [undefined, 1800])
+    it(`resolves if the function awaits it again after a lost race, with the timeout ${timeoutMs}`, async () => {
+      const { actor, system, output } = await started(async ({ sleep, receive }) => {
+        const decision = receive('decision', { type: 'go', timeoutMs });
+        await Promise.race([decision, sleep('limit', 1000)]);
+        await sleep('pause', 1000);
+        return await decision;
+      });
+      await system.advance(1500);
+      await actor.send({ type: 'go' });
+      expect(await output()).to.deep.equal({ type: 'go' });
+    });
+
+  it('keeps waiting after a lost race if another branch awaits it or has a handler for it', async () => {
+    const { actor, system, output } = await started(async ({ sleep, receive }) => {
+      const calls = ['a', 'b', 'c'].map((type) => receive(type, { type }));
+      const branches = [(async () => await calls[0])(), calls[1]!.then(Object), Promise.all([calls[2]])];
+      await Promise.race([...calls, sleep('limit', 1000)]);
+      return (await Promise.all(branches)).flat().map(({ type }) => type);
+    });
+    await system.advance(1500);
+    for (const type of ['a', 'b', 'c']) await actor.send({ type });
+    expect(await output()).to.deep.equal(['a', 'b', 'c']);
+  });
+
+  it('prefers the call of the latest round, and warns, if a helper hides the race', async () => {
+    const { actor, system, output, warnings } = await started(async ({ sleep, receive }) => {
+      const decide = async () => await receive('decision', { type: 'go' });
+      for (let round = 1; round <= 3; round++)
+        if (await Promise.race([decide(), sleep('limit', 1000)])) return round;
+      return 'ignored';
+    });
+    await system.advance(2500);
+    expect(warnings).to.have.length(1);
+    expect(warnings[0].message).to.contain("the receive 'decision' of the function 'run' is called again");
+    await system.crash();
+    await actor.send({ type: 'go' });
+    expect(await output()).to.equal(3);
+  });
+
+  it('serves calls with one name in their order if the function awaits them together', async () => {
+    const { actor, system, output } = await started(async ({ sleep, receive }) => {
+      const first = receive('vote', { type: 'vote' });
+      await sleep('pause', 1000);
+      return (await Promise.all([first, receive('vote', { type: 'vote' })])).map(({ number }) => number);
+    });
+    await system.advance(1500);
+    for (const number of [1, 2]) await actor.send({ type: 'vote', number });
+    expect(await output()).to.deep.equal([1, 2]);
+  });
+
   it('turns the events that the function never receives into dead letters', async () => {
     const { actor, system, letters, output } = await started(({ receive }) =>
       receive('end', { type: 'end' }),

@@ -220,6 +220,86 @@ describe('the steps of a durable function', () => {
     expect(failures[0].message).to.contain('awaits something other than its steps');
   });
 
+  it('fails a function that another promise wakes after an eviction, until a retry', async () => {
+    const { promise, resolve: wake } = Promise.withResolvers<void>();
+    const foreign = [promise];
+    const { system, actor, failures, output } = await started(
+      async ({ step, sleep }) => {
+        void foreign.pop()?.then(() => step('late', () => 1));
+        await sleep('long', 1e6);
+        return 'ended';
+      },
+      { idleMs: 1000 },
+    );
+    await system.advance(60_000);
+    wake();
+    await system.advance(1);
+    expect(failures.map(({ code }) => code)).to.deep.equal(['SYNOD_BAD_STEP']);
+    await actor.retry();
+    await system.advance(1e6);
+    expect(await output()).to.equal('ended');
+  });
+
+  it('fails a function that returns before a step that it never awaits can start, until a deploy awaits it', async () => {
+    const { ran, does } = recorder();
+    const { system, actor, failures, deploy, output } = await started(async ({ step }) => {
+      await step('charge', does('charge'));
+      void step('audit', does('audit')).catch(() => {});
+    });
+    await system.crash();
+    await system.advance(1000);
+    expect(failures[0].message).to.contain("the step 'audit' was not awaited, and the function returned");
+    await deploy(async ({ step }) => {
+      await step('charge', does('charge'));
+      await step('audit', does('audit'));
+    });
+    await actor.retry();
+    await output();
+    expect(ran).to.deep.equal(['charge', 'audit']);
+  });
+
+  it('warns at its return of the failed and unfinished steps that it has neither awaited nor caught', async () => {
+    const { output, warnings } = await started(async ({ step, sleep }) => {
+      void step('failed', fails('no'), { attemptsMax: 1 });
+      void step('unfinished', never);
+      void step('finished', () => 1);
+      void step('caught', fails('no'), { attemptsMax: 1 }).catch(() => {});
+      await sleep('rest', 1000);
+      await Promise.race([step('loser', never).then(String), Promise.resolve()]);
+    });
+    await output();
+    expect(warnings.map(({ message }) => message.split(',')[0])).to.deep.equal([
+      "the step 'failed' of the function 'run' has failed",
+      "the step 'unfinished' of the function 'run' was not awaited",
+    ]);
+  });
+
+  it('resumes the branches that wait for one step in the same order as for a plain promise', async () => {
+    const orderOn = async (promise: Promise<unknown>): Promise<number[]> => {
+      const order: number[] = [];
+      const branches = [
+        promise.finally(() => {}),
+        (async () => promise.then(String))(),
+        promise.then(() => promise),
+        (async () => promise)(),
+        Promise.all([promise]),
+        Promise.race([promise.catch(String)]),
+        promise.then(String).then(String),
+        (async () => await promise)(),
+        promise,
+      ];
+      await Promise.all(
+        branches.map(async (branch, index) => {
+          await branch;
+          order.push(index);
+        }),
+      );
+      return order;
+    };
+    const { output } = await started(({ step }) => orderOn(step('work', () => 1)));
+    expect(await output()).to.deep.equal(await orderOn(new Promise(setImmediate)));
+  });
+
   it('names the remedy past the limit on steps', async () => {
     const { failures } = await started(({ sleep }) =>
       Promise.all(Array.from({ length: 10_001 }, () => sleep('rest', 1))),

@@ -1,0 +1,101 @@
+type Handler<Value, Next> = ((value: Value) => Next | PromiseLike<Next>) | null | undefined;
+
+/** The handlers that a {@link CallPromise} has run. All members of a `Promise.race` have the same handlers. */
+const calledHandlers = new WeakSet<object>();
+
+function noteCalled(handler: unknown): void {
+  if (typeof handler === 'function') calledHandlers.add(handler);
+}
+
+/** Returns whether a handler only settles another promise, so that a second call has no effect. */
+function isResolver(handler: unknown): handler is object {
+  return typeof handler === 'function' && handler.name === '' && String(handler).includes('[native code]');
+}
+
+function isDecidedRace(handlers: readonly unknown[] | undefined): boolean {
+  if (handlers === undefined || !handlers.every(isResolver)) return false;
+  return handlers.some((handler) => calledHandlers.has(handler));
+}
+
+/**
+ * The promise of a call, which knows whether the function is waiting for it.
+ *
+ * `await` never calls the `then` of a promise, but reads its `constructor`. So does `Promise.race`, before it calls `then`.
+ * Both find `Promise` there, and so need no more promise jobs than for a plain promise. Further jobs would change the order
+ * in which the branches of a stored run make their calls.
+ */
+export class CallPromise<Value = unknown> extends Promise<Value> {
+  /** How often `await`, `Promise.race` and the like have read `constructor`. */
+  #reads = 0;
+  /** The arguments of each call of `then`. */
+  readonly #handlers: (readonly unknown[])[] = [];
+  readonly #derived: CallPromise[] = [];
+  /** How many of the first handlers are known to belong to decided races. A loop can race one promise in every round. */
+  #lostRaces = 0;
+  /** Set while `then` reads `constructor`, which determines the class of its result. */
+  #chainedClass: object | undefined;
+
+  static {
+    Object.defineProperty(CallPromise.prototype, 'constructor', {
+      get(this: object): object {
+        if (!(#reads in this)) return Promise;
+        if (this.#chainedClass === undefined) this.#reads += 1;
+        return this.#chainedClass ?? Promise;
+      },
+    });
+  }
+
+  /** Whether the function has awaited, returned or raced the promise, or one that `then` or `catch` has derived from it. */
+  get isAwaited(): boolean {
+    if (this.#reads > 0 || this.#handlers.some(([onFulfilled]) => isResolver(onFulfilled))) return true;
+    return this.#derived.some(({ isAwaited }) => isAwaited);
+  }
+
+  /** Whether the function has awaited the promise, or has given it a handler. */
+  get isHandled(): boolean {
+    return this.#reads > 0 || this.#handlers.length > 0;
+  }
+
+  /**
+   * Whether only races that are already decided wait for the promise. False if the promise or the winner is wrapped in an
+   * async helper, whose own promise hides the race.
+   */
+  get hasLostRace(): boolean {
+    if (this.#reads === 0 || this.#reads !== this.#handlers.length) return false;
+    while (isDecidedRace(this.#handlers[this.#lostRaces])) this.#lostRaces += 1;
+    return this.#lostRaces === this.#handlers.length;
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: this class is a promise
+  override then<Next = Value, Recovered = never>(
+    onFulfilled?: Handler<Value, Next>,
+    onRejected?: Handler<unknown, Recovered>,
+  ): Promise<Next | Recovered> {
+    this.#handlers.push([onFulfilled, onRejected]);
+    this.#chain(
+      Promise,
+      () => noteCalled(onFulfilled),
+      () => noteCalled(onRejected),
+    );
+    // The result may win a race too, as in `sleep(…).then(() => 'late')`.
+    const derived = this.#chain(CallPromise, onFulfilled, onRejected);
+    this.#derived.push(derived as CallPromise);
+    return derived;
+  }
+
+  /** Keeps a rejection from being unhandled, without counting as a wait. */
+  allowRejection(): void {
+    this.#chain(Promise, undefined, () => {});
+  }
+
+  #chain<Next, Recovered>(
+    chainedClass: object,
+    onFulfilled: Handler<Value, Next>,
+    onRejected: Handler<unknown, Recovered>,
+  ): Promise<Next | Recovered> {
+    this.#chainedClass = chainedClass;
+    const chained = super.then(onFulfilled, onRejected);
+    this.#chainedClass = undefined;
+    return chained;
+  }
+}
