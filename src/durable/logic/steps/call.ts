@@ -1,4 +1,4 @@
-import type { CallPromise } from './call-promise.ts';
+import type { CallPromise } from '../call-promise.ts';
 import type { CalleeRequest, CodeRequest, MessageRequest, ReceiveRequest, Request } from './requests.ts';
 import type { CallContext } from './scope.ts';
 import type { Result } from './step-log.ts';

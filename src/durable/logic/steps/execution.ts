@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { CancelledError } from '../actor-errors.ts';
+import { CallPromise } from '../call-promise.ts';
 import { isDataLoss } from '../errors.ts';
 import { type Scope, scope } from '../scope.ts';
 import { type Call, hasEffect } from './call.ts';
-import { CallPromise } from './call-promise.ts';
 import { type CallName, describeCall, isCancellation, type StepsDefinition } from './definition.ts';
 import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
