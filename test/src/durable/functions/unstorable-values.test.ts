@@ -3,7 +3,7 @@ import { assign, createMachine, fromPromise, sendTo } from 'xstate';
 import { actorOf, idempotencyKey, withRetry } from '../../../../src/durable/logic/index.ts';
 import { createTestSystem } from '../../../../src/durable/testing/index.ts';
 import { codeOf } from '../../../errors.ts';
-import { type Any, started } from './harness.ts';
+import { type Any, type Body, started } from './harness.ts';
 
 class Money {
   readonly currency = 'EUR';
@@ -215,4 +215,18 @@ describe('an instance outside a result', () => {
     await actor.retry();
     expect(await output()).to.equal(900);
   });
+});
+
+describe('an input or a request of a function that cannot be stored', () => {
+  const input = new Money();
+  const bodies: Record<string, Body> = {
+    call: ({ call }) => call('other', 'run', { input }),
+    start: ({ start }) => start('other', 'run', { id: '2', input }),
+    request: ({ request, self }) => request('other', self, { type: 'pay', input }),
+  };
+  for (const [method, body] of Object.entries(bodies))
+    it(`rejects \`${method}\` with an error that the function can catch`, async () => {
+      const { output } = await started((steps) => codeOf(body(steps) as Promise<unknown>));
+      expect(await output()).to.equal('SYNOD_DATA_LOSS');
+    });
 });
