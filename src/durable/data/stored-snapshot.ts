@@ -76,10 +76,13 @@ function isChildWrapper(path: DataLoss['path'], part: string | number, index: nu
 }
 
 /** This codec omits the user's codecs, which must not run on a node's thread. */
-const codec = new DataCodec(undefined, { isLenient: true });
+const LENIENT_CODEC = new DataCodec(undefined, { isLenient: true });
 
 /** Decodes a stored snapshot without the user's codecs. Returns undefined if that fails. */
-export function storedSnapshotOf(snapshot: Uint8Array | undefined): StoredSnapshot | undefined {
+export function storedSnapshotOf(
+  snapshot: Uint8Array | undefined,
+  codec: DataCodec = LENIENT_CODEC,
+): StoredSnapshot | undefined {
   try {
     return snapshot && fromStored(codec.unpack(snapshot));
   } catch {
@@ -88,8 +91,11 @@ export function storedSnapshotOf(snapshot: Uint8Array | undefined): StoredSnapsh
   }
 }
 
-export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine | undefined {
-  return storedSnapshotOf(snapshot)?.snapshot as SavedMachine | undefined;
+export function savedMachineOf(
+  snapshot: Uint8Array | undefined,
+  codec?: DataCodec,
+): SavedMachine | undefined {
+  return storedSnapshotOf(snapshot, codec)?.snapshot as SavedMachine | undefined;
 }
 
 /**

@@ -33,7 +33,13 @@ import { childOfAttempt } from '../../messages/executor-messages.ts';
 import type { HandledError } from '../../messages/history.ts';
 import { LOADED } from '../../messages/history.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
-import { bytesOf, isResult, type MachineOperation, withTrace } from '../../messages/operations.ts';
+import {
+  bytesOf,
+  eventKeyPathOf,
+  isResult,
+  type MachineOperation,
+  withTrace,
+} from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import { isPendingPromise } from '../definitions/logic-kinds.ts';
 import type { CancelHold } from '../instance/cancel-hold.ts';
@@ -242,6 +248,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
     const { kind, trace } = task.operation;
     this.isAcknowledged = task.isAcknowledged === true;
     this.isAwaited = (kind === 'send' || kind === 'ask') && !this.isAcknowledged;
+    const address = eventKeyPathOf(task.operation)?.[0];
+    this.keyed =
+      address !== undefined && 'event' in delivery ? { event: delivery.event, address } : undefined;
     if (!('input' in delivery)) {
       if (this.#deliver(delivery, mode, isObserved, trace)) return true;
     } else if (this.#instance === undefined) {
@@ -772,6 +781,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.isFull = false;
     this.isAcknowledged = false;
     this.isAwaited = false;
+    this.keyed = undefined;
     if (instance.functions !== undefined && refusal === undefined) this.warnOfChanges(instance.functions);
     this.retry = undefined;
     this.#firing = undefined;

@@ -6,9 +6,10 @@ import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../logic
 import { REPLY_TO } from '../../logic/responses.ts';
 import type { FailedAttempt, LimitedAttempt } from '../../logic/retry/attempt-host.ts';
 import { DeferredStepError } from '../../logic/steps/errors.ts';
-import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
+import { type ActorKey, type ChildPath, machineOf, namesOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
+import { freeingOf } from '../../messages/operations/event.ts';
 import type { CallerLink } from '../caller/caller-link.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { AttemptStarts } from '../instance/attempt-starts.ts';
@@ -77,6 +78,8 @@ export class InstanceServices {
   /** Whether the current macrostep tries new code on a function, and whether a function had no room for its event. */
   protected isAdapting = false;
   protected isFull = false;
+  /** Set if a caller has sent the event of the current macrostep with an idempotency key. */
+  protected keyed: { readonly event: EventObject; readonly address: string } | undefined;
 
   constructor(number: number, load: Load, options: InstanceServicesOptions) {
     const { key, incarnation } = load;
@@ -190,6 +193,15 @@ export class InstanceServices {
     // The shard rejects the call, or else records the dead letter. A request is rejected by its response.
     if (reason === 'full' && path.length === 0 && !(REPLY_TO in event)) this.isFull = true;
     else this.outgoing.dropped(this.key, path, event, reason);
+  }
+
+  keyAddressOf(event: EventObject): string | undefined {
+    return event === this.keyed?.event ? this.keyed.address : undefined;
+  }
+
+  freeKey(address: string | undefined): void {
+    if (address === undefined) return;
+    this.outbox.addSent({ kind: 'sent', operation: freeingOf({ ...namesOf(this.key), path: [address] }) });
   }
 
   logged(values: readonly unknown[]): void {

@@ -6,6 +6,7 @@ import { isDataLoss } from '../../logic/errors.ts';
 import { RELEASE } from '../../logic/steps/definition.ts';
 import type { Change, HostedDriver, Space, StepsHost } from '../../logic/steps/host.ts';
 import { HEADROOM_BYTES } from '../../logic/steps/room.ts';
+import { keyAddressOf, withoutKeyAddress } from '../../logic/steps/work/event-keys.ts';
 import { type ActorKey, type ChildPath, hasNamedKeys } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
@@ -31,6 +32,8 @@ export interface InstanceFunctionsOptions
       | 'unsavedMacrosteps'
       | 'warnOnce'
       | 'failMacrostep'
+      | 'keyAddressOf'
+      | 'freeKey'
     >
   > {
   readonly key: ActorKey;
@@ -164,7 +167,17 @@ export class InstanceFunctions implements StepsHost {
   }
 
   deadLetter(actor: AnyActorRef, event: EventObject, reason: DeadLetterReason): void {
-    this.#options.deadLetter?.(this.#addresses.pathOf(actor), event, reason);
+    this.#options.deadLetter?.(this.#addresses.pathOf(actor), withoutKeyAddress(event), reason);
+    this.freeKey(keyAddressOf(event));
+  }
+
+  keyAddressOf(event: EventObject): string | undefined {
+    // A statechart that forwards an event to a function has processed that event.
+    return this.root && this.#options.keyAddressOf?.(event);
+  }
+
+  freeKey(address: string | undefined): void {
+    this.#options.freeKey?.(address);
   }
 
   failMacrostep(error: Error): void {

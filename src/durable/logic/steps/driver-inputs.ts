@@ -1,17 +1,19 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
+import { REPLY_TO } from '../responses.ts';
 import type { Attempts } from '../retry/progress.ts';
 import { receivesEvent } from './call.ts';
 import type { Cancellation, Ending } from './cancellation.ts';
 import { DUE, type DueEvent, FAILURE } from './definition.ts';
 import type { StepsHost } from './host.ts';
-import type { Progress } from './progress.ts';
+import type { EarlyEvent, Progress } from './progress.ts';
 import type { Room } from './room.ts';
 import type { Result, StepLog } from './step-log.ts';
 import type { OpenStep } from './step-states.ts';
 import type { UnreceivedEvents } from './unreceived-events.ts';
 import type { Callees } from './work/callees.ts';
+import { keyAddressOf, withKeyAddress, withoutKeyAddress } from './work/event-keys.ts';
 import type { StepChildren } from './work/step-children.ts';
 import type { StepKeys } from './work/step-keys.ts';
 
@@ -32,6 +34,10 @@ interface DriverInputsOptions {
 export class DriverInputs {
   /** What has woken the function last. */
   #cause: 'load' | 'result' | 'event' | 'failure' = 'load';
+  /** The event of the current input, as it is kept. */
+  #arrived: EventObject | undefined;
+  /** Set if the function is about to receive an event of an earlier input. */
+  #early: EarlyEvent | undefined;
   readonly #host: StepsHost;
   readonly #log: StepLog;
   readonly #keys: StepKeys;
@@ -69,6 +75,7 @@ export class DriverInputs {
 
   accept(event: EventObject): void {
     this.#keys.noteInput();
+    this.#arrived = undefined;
     if (isOutcome(event)) {
       const key = this.#log.openKeys.get(event.actorId);
       this.#cause = 'result';
@@ -84,7 +91,8 @@ export class DriverInputs {
       else this.#end(key, this.#resultAtTimer(key));
     } else {
       this.#cause = event.type === CANCEL ? 'result' : 'event';
-      this.#events.add(event);
+      this.#events.add(withKeyAddress(event, this.#host.keyAddressOf(event)));
+      this.#arrived = this.#events.list.at(-1);
     }
   }
 
@@ -114,8 +122,17 @@ export class DriverInputs {
   /** Runs the function as far as it can. Yields whenever promise jobs must run. */
   *continue(isLoading = false): Generator<void, void> {
     // One event at a time, because the winner of a race may abort another `receive`.
-    do yield* this.#progress.continue(isLoading);
-    while (this.#passNext());
+    do {
+      const early = this.#early;
+      this.#early = undefined;
+      yield* this.#progress.continue(isLoading, early);
+      if (early !== undefined && this.#log.thrownEvent !== undefined) this.#noteThrownEvent();
+    } while (this.#passNext());
+  }
+
+  /** A rollback would blame the current event, or undo a retry, although an earlier event has made the function throw. */
+  #noteThrownEvent(): void {
+    if (this.#cause === 'event' || this.#host.retry !== undefined) this.#cause = 'result';
   }
 
   /** The function may still await a `receive` that has lost a race, which must not miss an event that arrived in time. */
@@ -148,8 +165,15 @@ export class DriverInputs {
   /** Completes the `receive` that matches the oldest event, if any. */
   #passEvent(): boolean {
     const taken = this.#events.list.length === 0 ? undefined : this.#events.take(this.#progress.receivers);
-    if (taken !== undefined) this.#end(taken.call.key, taken.result);
-    return taken !== undefined;
+    if (taken === undefined) return false;
+    const { call, result } = taken;
+    const event = result.output as EventObject | undefined;
+    this.#end(call.key, event === undefined ? result : { ...result, output: withoutKeyAddress(event) });
+    if (event !== undefined && event !== this.#arrived) {
+      // The key of a request keeps the error of the actor.
+      this.#early = { key: call.key, keyAddress: REPLY_TO in event ? undefined : keyAddressOf(event) };
+    }
+    return true;
   }
 
   #end(key: string, result: Result): void {

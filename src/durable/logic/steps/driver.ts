@@ -257,7 +257,7 @@ export class Driver implements HostedDriver {
   /** Derives all that is stored about the function. */
   #snapshotAfter(snapshot: FunctionSnapshot): FunctionSnapshot {
     const patches = this.#log.answers.items;
-    const { cancelledAt, retry } = this.#log;
+    const { cancelledAt, retry, thrownEvent } = this.#log;
     const published = this.#state === 'stranded' ? undefined : this.#progress.execution.published;
     const { state } = published ?? snapshot.context;
     return {
@@ -274,6 +274,7 @@ export class Driver implements HostedDriver {
         ...(patches.length > 0 && { patches }),
         ...(cancelledAt !== undefined && { cancelledAt }),
         ...(retry && { retry }),
+        ...(thrownEvent && { thrownEvent }),
       },
       children: this.#children.listed,
     };
@@ -320,7 +321,8 @@ export class Driver implements HostedDriver {
     const { context, ...next } = this.#snapshotAfter(snapshot);
     const isIn = (whole: object, part: object): boolean =>
       Object.entries(part).every(([name, value]) => Object.is(Reflect.get(whole, name), value));
-    return isIn(snapshot, next) && isIn(snapshot.context, { state: undefined, retry: undefined, ...context });
+    const absent = { state: undefined, retry: undefined, thrownEvent: undefined };
+    return isIn(snapshot, next) && isIn(snapshot.context, { ...absent, ...context });
   }
 
   /** Ends the function, or starts what it is waiting for. Returns whether that has produced a result. */

@@ -68,9 +68,14 @@ export interface StepsHost {
   afterJobs(run: () => void): void;
   /** Returns the name of the function in limits and reports. */
   nameOf(actor: AnyActorRef): string;
+  /** Reports an event that a function drops, and frees its idempotency key. */
   deadLetter(actor: AnyActorRef, event: EventObject, reason: DeadLetterReason): void;
   /** Fails the whole actor, and rolls its macrostep back. No `catch` or `onError` sees the error. */
   failMacrostep(error: Error): void;
+  /** Returns the address of the idempotency key with which a caller has sent the current event to the actor itself. */
+  keyAddressOf(event: EventObject): string | undefined;
+  /** Lets the idempotency key at an address deliver an event again. */
+  freeKey(address: string | undefined): void;
   /**
    * Announces that the rest of the step tries new code on stored results. If that hangs, the actor is stranded.
    * Returns false, and strands it now, if such code has already hung too often.

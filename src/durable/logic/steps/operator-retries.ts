@@ -9,7 +9,7 @@ import { compensatedAmong } from './handled-failures.ts';
 import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import { neededCallsOf } from './needed-calls.ts';
-import { keyOf, type StepLog } from './step-log.ts';
+import { keyOf, type StepLog, thrownReceiveOf } from './step-log.ts';
 import type { StepRegistrar } from './step-registrar.ts';
 import type { LoggedStep } from './step-states.ts';
 import { isOpen, isRunning } from './step-states.ts';
@@ -77,6 +77,14 @@ export class OperatorRetries {
     request: RetryRequest,
     restart: Restart,
   ): Generator<void, void> {
+    if (request?.isSkipping && this.#skipThrownEvent()) {
+      this.#log.retry = undefined;
+      this.#withdrawRepairedCalls(loaded, retry);
+      const execution = yield* this.#runAgain(loaded, restart);
+      // The function had set its only state after the event.
+      if (loaded.published && !execution.isBehind) execution.published ??= { state: undefined };
+      return;
+    }
     const failed = this.#withdrawRepairedCalls(loaded, retry)
       ? yield* this.#runAgain(loaded, restart)
       : loaded;
@@ -240,7 +248,17 @@ export class OperatorRetries {
     this.#log.end(call.key, { status: 'done', endedAt: this.#nowMs(), isSkipped: true });
   }
 
-  /** Withdraws the event on which a function has thrown. Returns false if there is none. */
+  /** Withdraws the event that has failed the actor, even if the code no longer throws on it. Returns false if there is none. */
+  #skipThrownEvent(): boolean {
+    const step = thrownReceiveOf(this.#log);
+    if (step === undefined) return false;
+    this.#host.freeKey(this.#log.thrownEvent?.keyAddress);
+    this.#log.thrownEvent = undefined;
+    this.#withdraw(keyOf(step));
+    return true;
+  }
+
+  /** Withdraws the event on which a function throws, although that is no `thrownEvent`. Returns false if there is none. */
   #skipEvent({ last }: Execution): boolean {
     if (last?.step.kind !== 'receive') return false;
     const event = this.#log.stepOf(last.key).output;

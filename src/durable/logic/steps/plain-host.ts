@@ -28,6 +28,8 @@ export const PLAIN_HOST: StepsHost = {
   nameOf: () => '',
   deadLetter: ignore,
   failMacrostep: ignore,
+  keyAddressOf: () => undefined,
+  freeKey: ignore,
   beginAdapting: () => true,
   refuse: () => false,
   noteChange: ignore,

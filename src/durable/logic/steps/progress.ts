@@ -1,7 +1,7 @@
 import type { AnyActorRef } from 'xstate';
 import { type Call, receivesEvent } from './call.ts';
 import { checkPath } from './changes.ts';
-import { isWait } from './definition.ts';
+import { isCancellation, isWait } from './definition.ts';
 import type { Environment } from './execution.ts';
 import { Execution } from './execution.ts';
 import { HandledCallees } from './handled-failures.ts';
@@ -21,6 +21,12 @@ import type { Callees } from './work/callees.ts';
 export interface Difference {
   readonly missed: readonly Entry[];
   readonly added: readonly StepName[];
+}
+
+/** An event that has waited in `context.events` for the `receive` with this key. */
+export interface EarlyEvent {
+  readonly key: string;
+  readonly keyAddress: string | undefined;
 }
 
 interface ProgressListener {
@@ -79,14 +85,19 @@ export class Progress {
 
   /**
    * Runs the function as far as its results allow. Yields whenever promise jobs must run.
+   * @param early Set if the newest result is such an event.
    * @throws StepsChangedError if it does not fit its stored steps.
    */
-  *continue(isLoading: boolean): Generator<void, void> {
+  *continue(isLoading: boolean, early?: EarlyEvent): Generator<void, void> {
     const isNewCode = this.#earlierCode !== this.#environment.definition.signature;
     if (isLoading && isNewCode && !this.execution.hasStarted) yield* this.#adapt();
     const execution = yield* this.#catchUp(isLoading);
     const held = this.#needsCheck ? new Set(this.#check(isLoading)) : undefined;
-    const { calls } = execution;
+    const hasThrownOnEvent = this.#updateThrownEvent(early);
+    // The calls that the event has caused never start, and the function would not reach them again after a skip.
+    const calls = hasThrownOnEvent
+      ? execution.calls.filter(({ turn }) => turn < execution.turn)
+      : execution.calls;
     execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
     for (const call of calls) if (!held?.has(call)) this.#registrar.register(call, execution);
     for (const answer of execution.answers.splice(0))
@@ -178,6 +189,22 @@ export class Progress {
     const request = isLoading ? this.#host.retry : undefined;
     yield* this.#retries.apply(this.execution, retry, request, () => this.#restart());
     return this.execution;
+  }
+
+  /** Keeps `StepsContext.thrownEvent` up to date. Returns whether the function has ended by throwing on that event. */
+  #updateThrownEvent(early: EarlyEvent | undefined): boolean {
+    const { end, last, failures, hasRethrown, isBehind } = this.execution;
+    const log = this.#log;
+    if (end?.status !== 'error' || isCancellation(end.error)) {
+      if (end !== undefined || !isBehind) log.thrownEvent = undefined;
+      return false;
+    }
+    const order = log.get(last?.key ?? '')?.order ?? 0;
+    if (order !== log.thrownEvent?.order) log.thrownEvent = undefined;
+    const isDueToStep = failures.length > 0 || hasRethrown;
+    if (early !== undefined && early.key === last?.key && !isDueToStep)
+      log.thrownEvent = { order, ...(early.keyAddress !== undefined && { keyAddress: early.keyAddress }) };
+    return log.thrownEvent?.order === order;
   }
 
   /** Replaces the execution with one that has not started. */

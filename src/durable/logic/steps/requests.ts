@@ -29,6 +29,7 @@ import type {
   Steps,
   WaitingOptions,
 } from './types.ts';
+import { withoutKeyAddress } from './work/event-keys.ts';
 
 interface AnyRequest {
   readonly options: (WaitingOptions & CancellableOptions) | undefined;
@@ -185,7 +186,7 @@ export function methodsFor(
       checkOptions(RECEIVE_OPTIONS, options);
       const { type, where = () => true, timeoutMs } = options;
       const accepts = (event: EventObject): boolean => {
-        const verdict: unknown = where(event);
+        const verdict: unknown = where(withoutKeyAddress(event));
         checkOption(VERDICT, verdict, 'the result of where');
         return Boolean(verdict);
       };

@@ -14,6 +14,17 @@ export function keyOf({ kind, name, id, number = 1 }: CallName): string {
   return `${kind} ${number} ${name.length} ${name}${id === undefined ? '' : `:${id}`}`;
 }
 
+/** Returns the `receive` of the event that had waited in `context.events`, and on which a function has thrown. */
+export function thrownReceiveOf({
+  steps,
+  thrownEvent,
+}: Pick<StepsContext, 'steps'> & { readonly thrownEvent?: StepsContext['thrownEvent'] }):
+  | StoredStep
+  | undefined {
+  if (thrownEvent === undefined) return undefined;
+  return steps.findLast(({ kind, order }) => kind === 'receive' && order === thrownEvent.order);
+}
+
 const STATUSES: readonly unknown[] = ['running', 'done', 'error', 'aborted', 'cancelled'];
 
 /** @throws Error if a migration has damaged the context of a function. */
@@ -78,6 +89,7 @@ export class StepLog {
   /** See `StepsContext.cancelledAt`. It is set at most once. */
   cancelledAt: number | undefined;
   retry: StepsContext['retry'];
+  thrownEvent: StepsContext['thrownEvent'];
   /** The order of the result on which the function has thrown, until it has caught up. It has never seen the later ones. */
   thrownOrder: number | undefined;
   /** The kinds and names of the `cancelled` steps. The function receives them all together. */
@@ -88,9 +100,11 @@ export class StepLog {
   #firstRunning = 0;
 
   /** @param stop Called with the child or the timer of each step that leaves the state `running`. */
-  constructor({ steps, patches = [], cancelledAt, retry }: StepsContext, stop: (child: string) => void) {
+  constructor(context: StepsContext, stop: (child: string) => void) {
+    const { steps, patches = [], cancelledAt, retry, thrownEvent } = context;
     this.cancelledAt = cancelledAt;
     this.retry = retry;
+    this.thrownEvent = thrownEvent;
     this.#stop = stop;
     this.#steps = new KeyedList(steps as readonly LoggedStep[]);
     this.answers = new KeyedList(patches);

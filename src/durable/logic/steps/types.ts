@@ -391,8 +391,10 @@ export interface StepsContext<Input = unknown, State = unknown> {
   readonly state?: State;
   /** In the order in which they have started. */
   readonly steps: readonly StoredStep[];
-  /** The events that the function has not received yet, oldest first. */
+  /** The events that the function has not received yet, oldest first. One with an idempotency key has the property `synod.key`. */
   readonly events: readonly EventObject[];
+  /** Set while the function throws on an event that had waited in `events`: the `order` of its `receive`, and its `synod.key`. */
+  readonly thrownEvent?: { readonly order: number; readonly keyAddress?: string };
   /** The answers of `patched`. Absent until there is one. */
   readonly patches?: readonly StoredAnswer[];
   /** When the function has received its cancellation, if it has. */

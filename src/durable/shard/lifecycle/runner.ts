@@ -1,4 +1,6 @@
+import type { ActorRecord } from '../../data/actor-record.ts';
 import { isCancel } from '../../data/event-type.ts';
+import { keptEventsOf } from '../../data/step-event.ts';
 import { requesterOf } from '../../logic/responses.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
@@ -65,6 +67,8 @@ export class Runner {
   /** The actors whose first mailbox entry is waiting for an executor. */
   readonly busy: Set<ManagedActor> = new Set();
   readonly #options: RunnerParts;
+  /** The records of the actors that are being deleted, and whose unreceived events are dead letters already. */
+  readonly #discarded = new WeakSet<ActorRecord>();
 
   constructor(options: RunnerOptions) {
     this.#options = { ...options, runner: this };
@@ -253,6 +257,8 @@ export class Runner {
   /** Clears the way for a queued `stop`, which does not wait for an actor that may never process its mailbox. */
   #handleBlocked(actor: ManagedActor, { operation }: Entry): boolean {
     if (actor.mailbox.stops === 0) return false;
+    // Until a parked mailbox has been read, the actor may still resume.
+    if (actor.mailbox.parked === undefined) this.#discardUnreceived(actor);
     if (isForMachine(operation)) this.discard(actor, 'stopped');
     else this.#observe(actor, actor.mailbox.shift());
     return true;
@@ -268,6 +274,7 @@ export class Runner {
     if (entry === undefined) return false;
     const { operation } = entry;
     if (isStop(entry)) {
+      this.#discardUnreceived(actor);
       while (mailbox.at(0) !== entry) this.discard(actor, 'failed');
       return this.#handleBarrier(actor, entry);
     }
@@ -279,6 +286,19 @@ export class Runner {
     else if (isKeptForRetry(entry)) this.#keepForRetry(actor, entry);
     else this.discard(actor, 'failed', entry);
     return true;
+  }
+
+  /** Turns the events that the functions of a deleted actor keep into dead letters. They precede those in its mailbox. */
+  #discardUnreceived(actor: ManagedActor): void {
+    const { key, record, summary } = actor;
+    if (record === undefined || summary?.status === 'done' || this.#discarded.has(record)) return;
+    this.#discarded.add(record);
+    const reason = record.error === undefined ? 'stopped' : 'failed';
+    for (const { operation, isThrown } of keptEventsOf(key, record.snapshot)) {
+      // The failure has reported the event that caused it.
+      if (isThrown && reason === 'failed') this.#options.watchers.freeKey(operation);
+      else this.reject(actor, operation, reason);
+    }
   }
 
   /** Leaves an entry in the mailbox of a failed actor, and reports the failure to the senders that wait for its outcome. */
@@ -387,6 +407,7 @@ export class Runner {
         watchers.announceEnd(actor);
         return;
       case 'remove':
+        this.#discardUnreceived(actor);
         watchers.announceRemoval(actor);
         watchers.freeKeyOfThrown(actor.record!.failedOperation);
         streams.publish(actor.name, { kind: 'stopped' });

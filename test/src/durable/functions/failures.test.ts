@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { createMachine } from 'xstate';
+import { createMachine, forwardTo } from 'xstate';
 import { fromSteps } from '../../../../src/durable/logic/index.ts';
 import { rejectionOf } from '../../../errors.ts';
-import { type Body, fails, recorder, started } from './harness.ts';
+import { type Any, type Body, fails, recorder, started } from './harness.ts';
 
 describe('a failed durable function', () => {
   const flaky = (world: { isBroken: boolean }) => () => {
@@ -142,5 +142,173 @@ describe('a failed durable function', () => {
     const { output } = await started(({ step }) => step('read', does('read', result)).catch(String));
     expect(await output()).to.contain("the result of step 'read'");
     expect(ran).to.deep.equal(['read']);
+  });
+});
+
+describe('the events that have arrived while a function was busy', () => {
+  class Money {
+    readonly cents: number;
+    constructor(cents: number) {
+      this.cents = cents;
+    }
+  }
+  const money = {
+    test: (value: unknown) => value instanceof Money,
+    encode: ({ cents }: Money) => cents,
+    decode: (cents: number) => new Money(cents),
+  };
+  const add = (name: string) => ({ type: 'add', name, price: new Money(5) });
+  const lettersOf = (reason: string, ...names: string[]) =>
+    names.map((name) => ({ event: add(name), reason }));
+
+  /** Starts a function that needs a second for each event, and sends it events whose names are also their keys. */
+  async function busy(names: string[], options?: Any) {
+    const world = { isBroken: true };
+    const body: Body = async ({ receive, sleep, setState }) => {
+      const seen: string[] = [];
+      for (;;) {
+        const event = await receive('next', { type: 'add', where: (event) => !('synod.key' in event) });
+        expect(event).to.deep.equal(add(event.name));
+        if (event.name === 'end') return;
+        seen.push(event.name);
+        setState(seen);
+        const work = sleep('work', 1000);
+        if (world.isBroken && event.name.startsWith('bad')) throw new Error('bug');
+        await work;
+      }
+    };
+    const run = await started(body, { ...options, machines: { codecs: { money }, ...options?.machines } });
+    const send = async (...sent: string[]): Promise<void> => {
+      for (const name of sent) await run.actor.send(add(name), { idempotencyKey: name });
+    };
+    const seen = async (): Promise<string[]> => {
+      await run.system.advance(10_000);
+      return (await run.actor.describe()).context.state;
+    };
+    /** Returns the names that a new actor with the same id receives if all events are sent again. */
+    const resent = async (): Promise<string[]> => {
+      world.isBroken = false;
+      await run.system.start('run', { id: '1' });
+      await send(...names);
+      return seen();
+    };
+    await send(...names);
+    return { ...run, world, send, seen, resent };
+  }
+
+  for (const isPaused of [false, true])
+    it(`become dead letters and free their keys if a ${isPaused ? 'paused' : 'running'} function is deleted`, async () => {
+      const { system, actor, letters, send, resent } = await busy(['first', 'second', 'third']);
+      if (isPaused) await actor.pause();
+      await send('last');
+      await actor.delete();
+      await system.advance(0);
+      expect(letters).to.deep.equal(lettersOf('stopped', 'second', 'third', 'last'));
+      expect(await resent()).to.deep.equal(['second', 'third']);
+    });
+
+  for (const retention of [undefined, { failedMs: 5000 }])
+    it(`become dead letters and free their keys if ${retention ? 'the retention' : 'a caller'} deletes a failed function`, async () => {
+      const { system, actor, letters, resent } = await busy(['first', 'bad', 'behind'], { retention });
+      await system.advance(10_000);
+      if (retention === undefined) await actor.delete();
+      await system.advance(0);
+      expect(letters).to.deep.equal([...lettersOf('threw', 'bad'), ...lettersOf('failed', 'behind')]);
+      expect(await resent()).to.deep.equal(['bad', 'behind']);
+    });
+
+  it('become dead letters if a stranded function is deleted', async () => {
+    const { system, actor, letters, deploy, whyStranded } = await busy(['first', 'behind']);
+    await deploy(({ sleep }) => sleep('other', 1000));
+    await system.advance(1000);
+    await whyStranded();
+    await actor.delete();
+    await system.advance(0);
+    expect(letters).to.deep.equal(lettersOf('stopped', 'behind'));
+  });
+
+  it('become dead letters if the statechart that has invoked the function is deleted', async () => {
+    const src = fromSteps(({ sleep }) => sleep('work', 1000));
+    const run = createMachine({ invoke: { id: 'work', src }, on: { add: { actions: forwardTo('work') } } });
+    const { system, actor, letters, resent } = await busy(['behind'], { machines: { run } });
+    await actor.delete();
+    await system.advance(0);
+    expect(letters).to.deep.equal(lettersOf('stopped', 'behind'));
+    // The statechart has processed the event, so its key stays used.
+    await resent();
+    expect(letters).to.have.length(1);
+  });
+
+  it('free their keys when the function ends', async () => {
+    const { system, actor, letters, resent } = await busy(['first', 'end', 'behind']);
+    await system.advance(1000);
+    await actor.delete();
+    expect(await resent()).to.deep.equal(['behind']);
+    expect(letters).to.deep.equal(lettersOf('ended', 'behind'));
+  });
+
+  it('free the key of a request when the function ends', async () => {
+    const { system, actor, seen } = await busy(['first', 'end']);
+    const request = (): Promise<Any> =>
+      rejectionOf(actor.request({ type: 'other' }, { idempotencyKey: 'k', timeoutMs: 5000 }));
+    const first = request();
+    await system.advance(1000);
+    await first;
+    await actor.delete();
+    await system.start('run', { id: '1' });
+    const second = request();
+    await seen();
+    await second;
+    expect((await actor.describe()).context.events).to.have.length(1);
+  });
+
+  for (const isFixed of [false, true])
+    it(`are dropped by a skip if they have made the function throw, ${isFixed ? 'even after' : 'without'} a fix`, async () => {
+      const { system, actor, world, letters, send, seen } = await busy(['first', 'bad', 'behind']);
+      await system.advance(1000);
+      expect((await actor.describe()).failedEvent).to.deep.equal(add('bad'));
+      world.isBroken = !isFixed;
+      await actor.retry({ skip: true });
+      expect(await seen()).to.deep.equal(['first', 'behind']);
+      expect(letters).to.deep.equal(lettersOf('threw', 'bad'));
+      world.isBroken = false;
+      await send('first', 'bad', 'behind');
+      expect(await seen()).to.deep.equal(['first', 'behind', 'bad']);
+    });
+
+  it('keep their keys through retries, and are processed once after a fix', async () => {
+    const { system, actor, world, send, seen } = await busy(['first', 'bad', 'behind']);
+    await system.advance(1000);
+    expect((await rejectionOf(actor.retry())).code).to.equal('SYNOD_ACTOR_FAILED');
+    expect((await actor.describe()).failedEvent).to.deep.equal(add('bad'));
+    world.isBroken = false;
+    await actor.retry();
+    await send('bad', 'behind');
+    expect(await seen()).to.deep.equal(['first', 'bad', 'behind']);
+    expect((await actor.describe()).context).not.to.have.property('thrownEvent');
+  });
+
+  it('are skipped one at a time if several make the function throw', async () => {
+    const { system, actor, seen } = await busy(['first', 'bad 1', 'bad 2', 'behind']);
+    for (const name of ['bad 1', 'bad 2']) {
+      await system.advance(1000);
+      expect((await actor.describe()).failedEvent).to.deep.equal(add(name));
+      await actor.retry({ skip: true });
+    }
+    expect(await seen()).to.deep.equal(['first', 'behind']);
+  });
+
+  it('are skipped instead of the later event that has led the function to them', async () => {
+    const { system, actor, output } = await started(async ({ receive }) => {
+      await receive('start', { type: 'go' });
+      return (await receive('login', { type: 'login' })).user.name;
+    });
+    await actor.send({ type: 'login' });
+    await actor.send({ type: 'go' });
+    await system.advance(0);
+    expect((await actor.describe()).failedEvent).to.deep.equal({ type: 'login' });
+    await actor.retry({ skip: true });
+    await actor.send({ type: 'login', user: { name: 'Ann' } });
+    expect(await output()).to.equal('Ann');
   });
 });
