@@ -41,6 +41,11 @@ export interface ActorRecord {
   /** The highest child number used by a macrostep that threw. */
   lastChild: number;
   reservations?: readonly Reservation[] | undefined;
+  /**
+   * Increases when another input can take the place of one that has failed. The steps that the failed input has started
+   * may have had an effect, so later steps with their names need other idempotency keys. Absent while it is 0.
+   */
+  keyGeneration?: number;
   history?: History | undefined;
   /**
    * The state in which initialization has failed. Callers read it with the error, as under `createActor`. The
@@ -85,6 +90,10 @@ export function newRecord(incarnation: string): ActorRecord {
   };
 }
 
+export function nextKeyGeneration({ keyGeneration = 0 }: ActorRecord): number {
+  return keyGeneration + 1;
+}
+
 export function revisionOf({ incarnation, steps }: ActorRecord): Revision {
   return { incarnation, steps };
 }
@@ -121,6 +130,7 @@ type PackedRecord = [
   caller?: ActorKey,
   hasParkedCancel?: boolean,
   ignoresCancel?: boolean,
+  keyGeneration?: number,
 ];
 
 const ERROR = 4;
@@ -132,6 +142,7 @@ const WAS_CANCELLED = 18;
 const CALLER = 19;
 const HAS_PARKED_CANCEL = 20;
 const IGNORES_CANCEL = 21;
+const KEY_GENERATION = 22;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -160,6 +171,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   if (record.caller !== undefined) fields[CALLER] = record.caller;
   if (record.hasParkedCancel) fields[HAS_PARKED_CANCEL] = true;
   if (record.ignoresCancel) fields[IGNORES_CANCEL] = true;
+  if (record.keyGeneration) fields[KEY_GENERATION] = record.keyGeneration;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -193,6 +205,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     caller,
     hasParkedCancel,
     ignoresCancel,
+    keyGeneration,
   ] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
@@ -218,6 +231,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (caller) record.caller = caller;
   if (hasParkedCancel) record.hasParkedCancel = true;
   if (ignoresCancel) record.ignoresCancel = true;
+  if (keyGeneration) record.keyGeneration = keyGeneration;
   if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());

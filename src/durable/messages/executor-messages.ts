@@ -30,10 +30,21 @@ export interface Reservation {
   readonly number: number;
   /** The floor of the input of that macrostep, unless it is 0. */
   readonly floor?: number;
+  /** The key generation of that macrostep, unless it is 0. */
+  readonly generation?: number;
+  /** How many calls of `receive` that macrostep has completed. Absent if none, or if the number is unknown. */
+  readonly receives?: number;
 }
 
 export const RESERVATIONS: Format<readonly Reservation[]> = listOf(
-  tupleOf<Reservation>({ cause: PLAIN, path: PLAIN, number: PLAIN, floor: PLAIN }),
+  tupleOf<Reservation>({
+    cause: PLAIN,
+    path: PLAIN,
+    number: PLAIN,
+    floor: PLAIN,
+    generation: PLAIN,
+    receives: PLAIN,
+  }),
 );
 
 /** The cause of a macrostep that only `retry` repeats. The name is stored. */
@@ -57,6 +68,8 @@ export interface Load {
   /** The highest child number already used. It may be higher than the number in the snapshot. */
   readonly lastChild: number;
   readonly reservations?: readonly Reservation[] | undefined;
+  /** See `ActorRecord.keyGeneration`. */
+  readonly keyGeneration?: number | undefined;
   /** The number of the sending child for each event in the mailbox that has one. */
   readonly senders?: readonly number[] | undefined;
   /** The results in the mailbox. Their promises do not run again. */

@@ -631,7 +631,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #resume(
     stored: StoredSnapshot,
     { saved, changes, lostDelays, endedDelays, lacksDeclarations }: Reconciled,
-    { reservations, senders, settled, isObserved, retry, trace }: Load,
+    { reservations, keyGeneration, senders, settled, isObserved, retry, trace }: Load,
   ): void {
     const isChanged = changes.length > 0;
     this.retry = retry;
@@ -639,7 +639,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       this.#packer.reset(isObserved);
       this.#monitor.beginLoad(saved, trace);
       this.#instance = this.#monitor.tracer.inMacrostep(
-        () => new Instance(this, { saved, reservations, senders, settled }),
+        () => new Instance(this, { saved, reservations, keyGeneration, senders, settled }),
       );
       this.#successors.noteLoaded(this.#name, this.#instance);
       for (const type of lostDelays) this.warnOnce(type, () => new DelayLostError(this.key.join('/'), type));

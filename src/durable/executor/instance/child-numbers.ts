@@ -17,15 +17,24 @@ export class ChildNumbers {
   last: number;
   /** New numbers are above this one. It belongs to the current input, so it is the same if a macrostep is repeated. */
   floor = 0;
-  /** Set if the current macrostep repeats one that was rolled back: the floor that its input had then. */
-  rolledBackFloor: number | undefined;
+  /** See `ActorRecord.keyGeneration`. */
+  readonly generation: number;
+  /** How many calls of `receive` the current macrostep has completed. */
+  receives = 0;
+  /** Set if the current macrostep repeats one that was rolled back: one of its reservations. */
+  rolledBack: Reservation | undefined;
   /** The reservations that the current macrostep has not used, including those of other macrosteps. */
   #reserved: readonly Reservation[];
   /** The input of the current macrostep, or undefined between macrosteps. */
   #cause: string | undefined;
   #assigned: { readonly child: AnyActorRef; readonly number: number }[] | undefined;
 
-  constructor(saved: SavedInstance | undefined, reservations: readonly Reservation[] | undefined) {
+  constructor(
+    saved: SavedInstance | undefined,
+    reservations: readonly Reservation[] | undefined,
+    generation = 0,
+  ) {
+    this.generation = generation;
     this.last = saved?.lastChild ?? 0;
     this.#reserved = saved && reservations ? stillPossible(reservations, saved) : NONE;
   }
@@ -33,7 +42,7 @@ export class ChildNumbers {
   /** The reservations to store if the current macrostep is rolled back. */
   get reservations(): readonly Reservation[] {
     const assigned = this.#assigned ?? [];
-    const floor = this.rolledBackFloor ?? this.floor;
+    const { floor = 0, generation = 0, receives = 0 } = this.rolledBack ?? this;
     return [
       ...assigned.map(
         ({ child, number }): Reservation => ({
@@ -41,6 +50,8 @@ export class ChildNumbers {
           path: pathOf(child),
           number,
           ...(floor > 0 && { floor }),
+          ...(generation > 0 && { generation }),
+          ...(receives > 0 && { receives }),
         }),
       ),
       ...this.#reserved,
@@ -50,11 +61,21 @@ export class ChildNumbers {
   /** @param cause From {@link timerCause} or {@link outcomeCause}. Undefined for any other input. */
   beginMacrostep(cause: string | undefined): void {
     this.#cause = cause ?? EVENT_CAUSE;
-    const repeated = this.#reserved.find(
+    this.rolledBack = this.#reserved.find(
       (other) => other.cause === this.#cause || other.cause === EVENT_CAUSE,
     );
-    this.rolledBackFloor = repeated && (repeated.floor ?? 0);
+    this.receives = 0;
     this.#assigned = undefined;
+  }
+
+  /**
+   * Lets a load count as the repetition of a skipped outcome, if a function had received events in its macrostep. The skip
+   * does not drop these events, so they lead to the same steps again.
+   */
+  noteSkipped(child: number): void {
+    this.rolledBack ??= this.#reserved.find(
+      ({ cause, receives }) => cause === outcomeCause(child) && receives,
+    );
   }
 
   /**
@@ -63,7 +84,7 @@ export class ChildNumbers {
    */
   endMacrostep(): void {
     this.#cause = undefined;
-    this.rolledBackFloor = undefined;
+    this.rolledBack = undefined;
     this.#assigned = undefined;
     if (this.#reserved.length > 0)
       this.#reserved = this.#reserved.filter(({ cause }) => cause !== EVENT_CAUSE);

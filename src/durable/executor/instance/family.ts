@@ -123,7 +123,7 @@ export interface FamilyOptions {
   listenerAdded?(): void;
 }
 
-export interface FamilyStart extends Pick<Load, 'reservations' | 'senders' | 'settled'> {
+export interface FamilyStart extends Pick<Load, 'reservations' | 'keyGeneration' | 'senders' | 'settled'> {
   readonly saved: SavedInstance;
 }
 
@@ -172,7 +172,7 @@ export class Family implements ActorHost {
     this.#numbersLazily = mode === 'format4';
     this.#isRestoring = start !== undefined;
     this.addresses = new Addresses(options.key, options.outgoing);
-    this.numbers = new ChildNumbers(start?.saved, start?.reservations);
+    this.numbers = new ChildNumbers(start?.saved, start?.reservations, start?.keyGeneration);
     if (start?.senders !== undefined) this.#childTable = new ChildTable(this.numbers, start.senders);
   }
 

@@ -12,6 +12,7 @@ import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { Addresses } from './addresses.ts';
 import type { ChildNumbers } from './child-numbers.ts';
+import type { Family } from './family.ts';
 
 const COPIED: PackOptions = { pathOf: (path) => ['result', ...path], isTolerant: true };
 /** A result must fit into the event that carries it. */
@@ -67,13 +68,15 @@ export class InstanceFunctions implements StepsHost {
   readonly #options: InstanceFunctionsOptions;
   readonly #addresses: Addresses;
   readonly #numbers: ChildNumbers;
+  readonly #family: Family;
   /** The functions that hold steps for a queued cancellation, and whether each has been released. */
   #held: Map<AnyActorRef, boolean> | undefined;
 
-  constructor(options: InstanceFunctionsOptions, addresses: Addresses, numbers: ChildNumbers) {
-    this.#numbers = numbers;
+  constructor(options: InstanceFunctionsOptions, family: Family) {
+    this.#family = family;
+    this.#numbers = family.numbers;
     this.#options = options;
-    this.#addresses = addresses;
+    this.#addresses = family.addresses;
     this.space = options.space ?? { spareBytes: Number.POSITIVE_INFINITY };
   }
 
@@ -102,7 +105,29 @@ export class InstanceFunctions implements StepsHost {
   }
 
   get repeatedFloor(): number | undefined {
-    return this.#numbers.rolledBackFloor ?? (this.#options.isRepeat ? this.floor : undefined);
+    const { rolledBack } = this.#numbers;
+    if (rolledBack !== undefined) return rolledBack.floor ?? 0;
+    return this.#options.isRepeat ? this.floor : undefined;
+  }
+
+  get generation(): number {
+    return this.#numbers.generation;
+  }
+
+  get rolledBackGeneration(): number | undefined {
+    const { rolledBack } = this.#numbers;
+    return rolledBack && (rolledBack.generation ?? 0);
+  }
+
+  noteSkipped(child: AnyActorRef): void {
+    const number = this.#family.knownNumberOf(child);
+    if (number !== undefined) this.#numbers.noteSkipped(number);
+  }
+
+  countReceive(): number | undefined {
+    const count = ++this.#numbers.receives;
+    const earlier = this.#numbers.rolledBack?.receives;
+    return earlier === undefined ? undefined : earlier - count;
   }
 
   get eventsMax(): number {

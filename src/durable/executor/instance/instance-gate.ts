@@ -44,7 +44,7 @@ export class InstanceGate implements EventGate {
   }
 
   get functions(): InstanceFunctions {
-    this.usedFunctions ??= new InstanceFunctions(this.#options, this.#family.addresses, this.#family.numbers);
+    this.usedFunctions ??= new InstanceFunctions(this.#options, this.#family);
     return this.usedFunctions;
   }
 

@@ -114,7 +114,9 @@ export class DriverInputs {
       }
       const { status, hasResult } = this.#children.get(id)?.getSnapshot() ?? {};
       // After a failure that was not the function's, `retry({ skip: true })` has ended this child without a result.
-      if (status === 'done' && !hasResult) this.#end(key, { status });
+      if (status !== 'done' || hasResult) continue;
+      this.#keys.noteSkipped(this.#children.get(id)!);
+      this.#end(key, { status });
     }
     yield* this.continue(true);
   }
@@ -179,6 +181,7 @@ export class DriverInputs {
   #end(key: string, result: Result): void {
     const { execution } = this.#progress;
     const step = this.#log.openStepOf(key);
+    if (step.kind === 'receive') this.#keys.noteReceive(step.name);
     const child = this.#children.get(step.child);
     const attempts: Partial<Attempts> = child?.getSnapshot() ?? {};
     if (result.status !== 'error') this.#callees.noteRepaired(key);

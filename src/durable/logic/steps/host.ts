@@ -40,6 +40,17 @@ export interface StepsHost {
   readonly floor: number;
   /** Set if the current input may have been processed before: the floor that it had then. */
   readonly repeatedFloor: number | undefined;
+  /** See `ActorRecord.keyGeneration`. */
+  readonly generation: number;
+  /** Set if the current macrostep repeats one that was rolled back: the generation that it had then. */
+  readonly rolledBackGeneration: number | undefined;
+  /**
+   * Counts a completed `receive`. If the current macrostep repeats a rolled-back one that had completed any, returns how many
+   * more that one had completed, which may be negative.
+   */
+  countReceive(): number | undefined;
+  /** Notes that a skip has dropped the result of a child. See `ChildNumbers.noteSkipped`. */
+  noteSkipped(child: AnyActorRef): void;
   readonly space: Space;
   /** With this many unreceived events, a function rejects the senders that are waiting. */
   readonly eventsMax: number;

@@ -12,6 +12,10 @@ export const PLAIN_HOST: StepsHost = {
   hasNamedKeys: false,
   floor: 0,
   repeatedFloor: undefined,
+  generation: 0,
+  rolledBackGeneration: undefined,
+  countReceive: () => undefined,
+  noteSkipped() {},
   space: { spareBytes: Number.POSITIVE_INFINITY },
   // The default of `mailboxMax`.
   eventsMax: 10_000,

@@ -1,3 +1,4 @@
+import { type ActorRecord, nextKeyGeneration } from '../../data/actor-record.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation, isCancel } from '../../data/event-type.ts';
 import { recoverFormat4Failure } from '../../data/migrations/format-4-actors.ts';
@@ -187,6 +188,8 @@ export function endRetry(
 ): void {
   if (unrepeated === undefined) return;
   if (isSkipping) {
+    const record = actor.record!;
+    if (dropsInput(record, unrepeated)) record.keyGeneration = nextKeyGeneration(record);
     watchers.releaseLink(actor, unrepeated);
     watchers.freeKeyOfThrown(unrepeated);
     directory.addMacrostep(actor, SKIPPED);
@@ -194,6 +197,12 @@ export function endRetry(
   } else if (isEnd(unrepeated)) {
     watchers.waitAgain(unrepeated);
   }
+}
+
+/** Returns whether a skip drops the failed operation for good. A function starts a skipped timer again. */
+function dropsInput({ capacity }: ActorRecord, skipped: MachineOperation): boolean {
+  const isFunction = capacity !== undefined;
+  return !isFunction || skipped.kind !== 'timer';
 }
 
 /** Restores the failure of an actor that could not be loaded for the retry in its first mailbox entry. */
@@ -227,17 +236,21 @@ export function failedOperationOf({ operation, retry }: Entry): MachineOperation
 export function retryPartsOf({
   mailbox,
   record,
-}: ManagedActor): Pick<Load, 'reservations' | 'retry' | 'trace'> {
+}: ManagedActor): Pick<Load, 'reservations' | 'keyGeneration' | 'retry' | 'trace'> {
   const head = mailbox.at(0);
   const isRepeating = head?.retry !== undefined && head.operation.kind !== 'read';
   // Any other event would reuse the idempotency keys of the event that has failed.
   const reservations = record!.reservations?.filter(({ cause }) => isRepeating || cause !== EVENT_CAUSE);
-  if (head?.retry === undefined) return { reservations };
+  const { keyGeneration } = record!;
+  if (head?.retry === undefined) return { reservations, keyGeneration };
   const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
   const { error, unrepeated, ...retry } = head.retry;
   const isForExecutor = failed && (isInput(failed) || (retry.isSkipping && isResponse(failed)));
+  // The record changes only once the skip has succeeded, because the operator may otherwise still repeat the input.
+  const isDropping = retry.isSkipping && failed !== undefined && dropsInput(record!, failed);
   return {
     reservations,
+    keyGeneration: isDropping ? nextKeyGeneration(record!) : keyGeneration,
     retry: { ...retry, input: isForExecutor ? failed : undefined },
     trace: head.operation.trace,
   };

@@ -1,4 +1,5 @@
 import { doubledMs } from '../../../../actors/support/back-off.ts';
+import { type ActorRecord, nextKeyGeneration } from '../../data/actor-record.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import { withStepEvent } from '../../data/step-event.ts';
@@ -7,7 +8,7 @@ import { isResponse } from '../../logic/responses.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { EVENT_CAUSE } from '../../messages/executor-messages.ts';
 import type { InputOperation } from '../../messages/operations/input.ts';
-import { isEnd, isForMachine, type MachineOperation } from '../../messages/operations.ts';
+import { isEnd, isEvent, isForMachine, type MachineOperation } from '../../messages/operations.ts';
 import type { Supervision } from '../../settings.ts';
 import type { Monitor } from '../lifecycle/monitor.ts';
 import type { Runner } from '../lifecycle/runner.ts';
@@ -73,6 +74,8 @@ export class Supervisor {
     const restarts = mayRestart && !isRetry && record.restarts < supervision.restartsMax;
     if (endsEntry && record.snapshot !== undefined)
       record.lastChild = Math.max(record.lastChild, head!.childFloor ?? 0);
+    const isKept = endsEntry && isKeptForRestart(head!);
+    if (restarts && !isKept && needsNewKeys(record, failed)) record.keyGeneration = nextKeyGeneration(record);
     directory.addMacrostep(actor, eventTypeOf(failed), failed, { error });
     if (endsEntry) this.#failEntry(actor, head!, error, restarts);
     monitor.noteFailure(machineOf(actor.key), restarts);
@@ -101,9 +104,18 @@ export class Supervisor {
     const head = actor.mailbox.at(0);
     if (head?.retry === undefined) {
       record.reservations = record.reservations?.filter(({ cause }) => cause !== EVENT_CAUSE);
-      // The macrostep could not report its children, but the keys of its steps need only its floor. No child has this path.
+      // The macrostep could not report its children, but the keys of its steps do not depend on them. No child has this path.
       if (operation !== undefined) {
-        const reservation = { cause: EVENT_CAUSE, path: '', number: 0, floor: head?.childFloor ?? 0 };
+        const floor = head?.childFloor ?? 0;
+        const generation = record.keyGeneration ?? 0;
+        const reservation = {
+          cause: EVENT_CAUSE,
+          path: '',
+          number: 0,
+          floor,
+          generation,
+          ...(isEvent(operation) && { receives: 1 }),
+        };
         record.reservations = [...(record.reservations ?? []), reservation];
       }
     }
@@ -190,6 +202,14 @@ export class Supervisor {
     if (kind === 'done' || kind === 'error') return 'a notification from a watched actor';
     return `the event '${eventTypeOf(operation).slice(0, 200)}'`;
   }
+}
+
+/** Returns whether the inputs that follow a restart must avoid the keys of the steps that a failed one has started. */
+function needsNewKeys({ reservations = [] }: ActorRecord, failed: MachineOperation | undefined): boolean {
+  if (failed === undefined) return false;
+  if (failed.kind !== 'timer' && failed.kind !== 'outcome') return true;
+  // Another input may overtake the repetition, which finds its old generation only in a reservation.
+  return reservations.some(({ cause }) => cause !== EVENT_CAUSE);
 }
 
 function isKeptForRestart({ operation, caller }: Entry): boolean {

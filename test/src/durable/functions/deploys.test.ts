@@ -362,6 +362,22 @@ describe('the idempotency key of a step', () => {
     expect(new Set(await output()).size).to.equal(4);
   });
 
+  it('differs between ids or names that differ only in a lone surrogate, as do the ids of callees', async () => {
+    const strings = ['\ud83d', '\ud83e', '\ufffd'];
+    const callee = fromSteps(({ self }) => self.id);
+    const { system, output } = await started(
+      async ({ step, call }) => {
+        const found: unknown[] = [];
+        for (const id of strings) found.push(await step('a', ({ idempotencyKey }) => idempotencyKey, { id }));
+        for (const name of strings) found.push(await call(name, 'callee'));
+        return found;
+      },
+      { machines: { callee } },
+    );
+    await system.advance(1000);
+    expect(new Set(await output()).size).to.equal(6);
+  });
+
   it('stays with a running step that a migration renames, and is new for a step that takes the name', async () => {
     const keys: string[] = [];
     const { deploy, output } = await started(({ step }) =>

@@ -97,6 +97,19 @@ describe('faulty durable functions on threads', () => {
     expect([keys.length, new Set(keys).size]).to.deep.equal([attempts + 1, 1]);
   });
 
+  it('gives a step a new key if another event leads to it after the one that has ended its thread is skipped', async () => {
+    using orders = new Orders();
+    await using system = await orders.open('exits');
+    const order = await system.start('order', { id: '1' });
+    await order.waitFor(({ value }) => value === 'wait');
+    for (const _ of [1, 2]) {
+      await order.send({ type: 'go' });
+      expect((await rejectionOf(order.output())).cause).to.include({ code: 'SYNOD_POISONOUS_EVENT' });
+      await order.retry({ skip: true });
+    }
+    expect(new Set(linesOf(orders.keys)).size).to.equal(2);
+  });
+
   it('gives a step a new key if another event leads to it after the storage has gone back in time', async () => {
     using orders = new Orders();
     await orders.fill();

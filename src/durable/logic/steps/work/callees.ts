@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import type { AnyActorRef } from 'xstate';
 import { isSynodError } from '../../../../../actors/support/errors.ts';
 import { rootOf } from '../../../../../actors/xstate/actors.ts';
@@ -13,6 +12,7 @@ import type { CalleeRequest } from '../requests.ts';
 import { keyOf, type StepLog } from '../step-log.ts';
 import type { LoggedStep } from '../step-states.ts';
 import type { StepChildren } from './step-children.ts';
+import { hashOfText } from './step-keys.ts';
 
 const ID_LENGTH = 32;
 /** A call rejects with these only after it has started its callee. */
@@ -38,10 +38,7 @@ export class Callees {
     const step = this.#log.stepOf(call.key);
     const { callee } = step;
     const uniqueId = (): string =>
-      createHash('sha256')
-        .update(`${idempotencyKey(this.#self)} ${call.key}`)
-        .digest('hex')
-        .slice(0, ID_LENGTH);
+      hashOfText(`${idempotencyKey(this.#self)} ${call.key}`).slice(0, ID_LENGTH);
     const input = callee
       ? { ...namesOf(callee), isStarted: true }
       : call.request.input(call.message, uniqueId);
