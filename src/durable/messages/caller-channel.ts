@@ -57,7 +57,7 @@ export type ToCaller =
 export interface ServiceResult {
   readonly number: number;
   readonly isError: boolean;
-  /** Set if the method has succeeded, and the error says that its result needs a codec. */
+  /** Set if the method has succeeded, and the error says why its result cannot be copied. */
   readonly isUnstorable?: boolean;
   readonly data: Uint8Array;
 }

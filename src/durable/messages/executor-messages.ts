@@ -445,7 +445,10 @@ interface FailureReport extends ForActivation {
   readonly failedStart: Uint8Array | undefined;
   /** See `ActorRecord.ignoresCancel`. */
   readonly ignoresCancel?: boolean;
-  /** Set if a child was interrupted too often. It stands for that child's result, so that a retry can skip it. */
+  /**
+   * A rejection that stands for a child's result, so that a retry can run the child again or skip it. Set if the child
+   * was interrupted too often, or with `threw`, if the delivered result does not fit into its function.
+   */
   readonly exhausted?: InputOperation | undefined;
 }
 

@@ -4,7 +4,6 @@ import { inTrace } from '../../support/tracing/open-telemetry.ts';
 import type { ServiceData } from '../executor/caller/service-data.ts';
 import { isLive } from '../executor/caller/service-losses.ts';
 import { describeType } from '../executor/module/config.ts';
-import { isDataLoss } from '../logic/errors.ts';
 import { resolveIn, type Scope, scope } from '../logic/scope.ts';
 import { BadServiceCallError } from '../logic/services.ts';
 import { isCausedBy } from '../logic/thrown.ts';
@@ -67,7 +66,7 @@ export class ServiceCalls {
       hasReturned = true;
       end(false, this.#data.pack(key, path, output));
     } catch (error) {
-      call.release = () => end(true, this.#data.packThrown(error), hasReturned && isDataLoss(error));
+      call.release = () => end(true, this.#data.packThrown(error), hasReturned);
       // Closing must not use up an attempt, so this one remains unfinished, and runs again at the next start.
       const isInterrupted = this.#system.isClosing() && INTERRUPTIONS.some((code) => isCausedBy(error, code));
       if (!isInterrupted || signals.some(({ aborted }) => aborted)) call.release();

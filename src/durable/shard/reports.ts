@@ -185,9 +185,11 @@ export class Reports {
     const input = report.exhausted ?? report.timer;
     const head = report.kind === 'threw' ? actor.mailbox.at(0)?.operation : undefined;
     // A restart would only repeat the effect whose result cannot be stored.
-    const kind = head?.kind === 'outcome' && isFatal(eventOfOperation(head)) ? 'poisonedEntry' : report.kind;
+    const isUnstorable =
+      head?.kind === 'outcome' && (report.exhausted !== undefined || isFatal(eventOfOperation(head)));
+    const kind = report.exhausted === undefined ? report.kind : 'exhausted';
     this.#options.supervisor.fail(actor, new Uint8Array(report.error), {
-      kind: report.exhausted === undefined ? kind : 'exhausted',
+      kind: isUnstorable ? 'unstorable' : kind,
       input: input && detached(input),
     });
   }

@@ -41,7 +41,7 @@ import {
   withTrace,
 } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
-import { isPendingPromise } from '../definitions/logic-kinds.ts';
+import { isPendingPromise, stepOf } from '../definitions/logic-kinds.ts';
 import type { CancelHold } from '../instance/cancel-hold.ts';
 import { someRunning } from '../instance/children.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
@@ -102,6 +102,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
   #firing: Input | undefined;
   /** See {@link failMacrostep}. */
   #macrostepError: Error | undefined;
+  /** Stands for the result of a step that does not fit, so that a retry runs the step again. */
+  #rejection: InputOperation | undefined;
   #isOver = false;
   #hasFinished = false;
   #wasEvicted = false;
@@ -434,6 +436,12 @@ export class Activation extends InstanceServices implements InstanceOptions {
     this.#macrostepError ??= error;
   }
 
+  failForResult(child: AnyActorRef | undefined, error: Error): void {
+    this.failMacrostep(error);
+    if (child === undefined || stepOf(child) === undefined) return;
+    this.#rejection ??= this.operationOf(this.#instance!.attempts!.rejectionOf(child, error));
+  }
+
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
   fail(kind: 'threw' | 'failed', error: unknown, exhausted?: InputOperation): void {
     if (this.unsavedMacrosteps !== undefined) {
@@ -749,7 +757,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       // This keeps the original failure.
       if (isSynodError(error) && error.code === 'SYNOD_CANNOT_RETRY' && refusal) this.#refuseLoad(error);
       else if (load !== undefined && (load.isAdapted || refusal)) this.#reportUnreadable(load.stored, error);
-      else this.fail(kind === 'stepped' ? 'threw' : 'failed', error);
+      else this.fail(kind === 'stepped' ? 'threw' : 'failed', error, this.#rejection);
     };
     if (this.#macrostepError !== undefined) {
       fail(this.#macrostepError);

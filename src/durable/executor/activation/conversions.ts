@@ -140,12 +140,9 @@ function packEnding(
   } catch (error) {
     // An in-memory actor receives the event itself, however large it is.
     if (!isDurable && !isDataLoss(error)) return undefined;
-    if (isResult && !isDataLoss(error)) throw error;
     onChange?.();
-    const rejection = isResult
-      ? { ...asRejection(event, error), isFatal: true }
-      : asRejection(event, data.copyThrown(errorOfRejection(event), DATA_BYTES_MAX - HEADROOM_BYTES));
-    return data.pack(key, rejection, EVENT);
+    const copy = data.copyThrown(isResult ? error : errorOfRejection(event), DATA_BYTES_MAX - HEADROOM_BYTES);
+    return data.pack(key, { ...asRejection(event, copy), ...(isResult && { isFatal: true }) }, EVENT);
   }
 }
 

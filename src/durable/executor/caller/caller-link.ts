@@ -117,11 +117,15 @@ export class CallerLink {
     this.#pending.delete(number);
     if (this.#pending.size === 0) this.#port.setBusy?.(false);
     for (const remove of listeners) remove();
-    if (!result.isError) return this.#data.unpack(path, result.data);
-    const error = this.#data.unpackThrown(result.data);
-    // The method has succeeded, so the call stays pending, and no `catch` runs.
-    if (result.isUnstorable && failActor?.(error as Error)) return new Promise(() => {});
-    throw error;
+    if (result.isError && !result.isUnstorable) throw this.#data.unpackThrown(result.data);
+    try {
+      if (result.isError) throw this.#data.unpackThrown(result.data);
+      return this.#data.unpack(path, result.data);
+    } catch (error) {
+      // The method has succeeded, so the call stays pending, and no `catch` runs.
+      if (failActor?.(error as Error)) return new Promise(() => {});
+      throw error;
+    }
   }
 }
 

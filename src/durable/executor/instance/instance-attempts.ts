@@ -110,6 +110,11 @@ export class InstanceAttempts implements DurableAttemptHost {
   /** Returns the error with which an actor fails if it {@link isExhausted}, and the result that a retry can skip. */
   exhaustion(): { readonly error: Error; readonly result: Input } {
     const [child, error] = firstActiveIn(this.#exhausted)!;
+    return { error, result: this.rejectionOf(child, error) };
+  }
+
+  /** Returns an input that ends the current attempt of a child with an error. */
+  rejectionOf(child: AnyActorRef, error: Error): Input {
     const lastError = describeError(error);
     const event: AttemptEnded = {
       type: ATTEMPT_ENDED,
@@ -117,7 +122,7 @@ export class InstanceAttempts implements DurableAttemptHost {
       attempt: attemptOf(child),
       result: { kind: 'error', lastError, error },
     };
-    return { error, result: this.#family.inputOf(child, event, undefined) };
+    return this.#family.inputOf(child, event, undefined);
   }
 
   get #isEnding(): boolean {

@@ -35,6 +35,7 @@ export interface InstanceFunctionsOptions
       | 'failMacrostep'
       | 'keyAddressOf'
       | 'freeKey'
+      | 'failForResult'
     >
   > {
   readonly key: ActorKey;
@@ -173,6 +174,10 @@ export class InstanceFunctions implements StepsHost {
   copyThrown(thrown: unknown, bytesMax: number = RESULT_BYTES_MAX): unknown {
     const { data } = this.#options;
     return data === undefined ? thrown : data.copyThrown(thrown, bytesMax);
+  }
+
+  failForResult(child: AnyActorRef | undefined, error: Error): void {
+    this.#options.failForResult?.(child, error);
   }
 
   sizeOf(value: unknown): number {

@@ -4,7 +4,7 @@ import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { announceAction } from '../../../../actors/xstate/actors.ts';
 import type { Outcome } from '../../messages/child-events.ts';
 import { isLimited } from '../../messages/limiter-messages.ts';
-import { AttemptTimeoutError, isDataLoss } from '../errors.ts';
+import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import type { Refusal } from '../scope.ts';
 import { describeThrown, isCausedBy, shortStackOf } from '../thrown.ts';
@@ -307,19 +307,13 @@ export class Attempt {
     try {
       output = toStored === undefined ? result : toStored.output(result);
     } catch (error) {
-      if (isDataLoss(error)) {
-        this.#postFatal(error);
-        return;
-      }
-      // The function can catch this error, and another attempt would only repeat the effect.
-      this.#isLast = true;
-      this.#fail(error);
+      this.#postFatal(error);
       return;
     }
     this.#post({ kind: 'done', output });
   }
 
-  #postFatal(error: Error): void {
+  #postFatal(error: unknown): void {
     this.#isInDoubt = true;
     this.#trace?.fail(error);
     this.#post({ kind: 'error', lastError: describeError(error), error }, error, { isFatal: true });

@@ -5,7 +5,8 @@ import { REPLY_TO } from '../responses.ts';
 import type { Attempts } from '../retry/progress.ts';
 import { receivesEvent } from './call.ts';
 import type { Cancellation, Ending } from './cancellation.ts';
-import { DUE, type DueEvent, FAILURE } from './definition.ts';
+import { DUE, type DueEvent, describeCall, FAILURE } from './definition.ts';
+import { FunctionTooLargeError } from './errors.ts';
 import type { StepsHost } from './host.ts';
 import type { EarlyEvent, Progress } from './progress.ts';
 import type { Room } from './room.ts';
@@ -99,7 +100,18 @@ export class DriverInputs {
   addResult(key: string, { status, output, error }: Result): void {
     const result: Result =
       status === 'done' ? { status, output } : { status, error: this.#host.copyThrown(error) };
-    this.#end(key, this.#room.addResult(result));
+    const fitting = this.#room.addResult(result);
+    if (fitting !== undefined) {
+      this.#end(key, fitting);
+      return;
+    }
+    const step = this.#log.openStepOf(key);
+    const tooLarge = new FunctionTooLargeError(`the result of the ${describeCall(step)} was not stored`);
+    // It shows only Synod's own code, and may not fit.
+    Reflect.deleteProperty(tooLarge, 'stack');
+    // A function does not receive the result of a step that it has cancelled.
+    if (this.#children.isInterrupted(step.child)) this.addResult(key, { status: 'error', error: tooLarge });
+    else this.#host.failForResult(this.#children.get(step.child), tooLarge);
   }
 
   /** Brings the function up to date with the stored steps, which other code may have written. */

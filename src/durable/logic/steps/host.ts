@@ -73,6 +73,8 @@ export interface StepsHost {
   copy(value: unknown, subject?: string, isResult?: boolean): unknown;
   /** Returns as much of a thrown value as can be stored. Never throws. */
   copyThrown(thrown: unknown, bytesMax?: number): unknown;
+  /** Fails the actor at the end of the macrostep, unseen by `catch` and `onError`, because a child's result does not fit. */
+  failForResult(child: AnyActorRef | undefined, error: Error): void;
   /** Returns the stored size of a copy. */
   sizeOf(value: unknown): number;
   /** Calls `run` once all promise jobs have run. In an actor system, that is still part of the current macrostep. */

@@ -27,6 +27,7 @@ export const PLAIN_HOST: StepsHost = {
   timeMs: timeOf,
   copy: (value) => value,
   copyThrown: (thrown) => thrown,
+  failForResult: ignore,
   sizeOf: () => 0,
   afterJobs: (run) => void jobsAndTicks().then(run),
   nameOf: () => '',

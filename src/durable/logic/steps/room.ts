@@ -1,4 +1,3 @@
-import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import { describeCall, labelOf } from './definition.ts';
 import { FunctionTooLargeError } from './errors.ts';
@@ -57,8 +56,8 @@ export class Room {
       throw new FunctionTooLargeError(`the ${describeCall(step)} was not started`);
   }
 
-  /** Returns a result that fits: the given one, a part of its error, or a rejection. */
-  addResult(result: Result): Result {
+  /** Returns the given result, or as much of its error as fits. Returns undefined if its output does not fit. */
+  addResult(result: Result): Result | undefined {
     const host = this.#host;
     const bytes = host.sizeOf(result.status === 'error' ? result.error : result.output);
     let bytesMax = Math.max(SHORT_BYTES, this.resultBytes);
@@ -68,22 +67,16 @@ export class Room {
       this.use(bytes);
       return result;
     }
-    let { error } = result;
-    if (result.status !== 'error') {
-      error = new FunctionTooLargeError(`a result of ${bytes} bytes was discarded`);
-      // It shows only Synod's own code, and may not fit.
-      Reflect.deleteProperty(error as Error, 'stack');
-    }
-    error = host.copyThrown(error, bytesMax);
+    if (result.status !== 'error') return undefined;
+    const error = host.copyThrown(result.error, bytesMax);
     this.use(host.sizeOf(error));
     return { status: 'error', error, output: undefined };
   }
 
-  /** Whether a result has been rejected, after which results may use the headroom. */
+  /** Whether the function was cancelled or a step has failed, after which results may use the headroom. */
   get #isCompensating(): boolean {
-    return this.#log.steps.some(
-      ({ error }) => isSynodError(error) && error.code === 'SYNOD_RECORD_TOO_LARGE',
-    );
+    const log = this.#log;
+    return log.cancelledAt !== undefined || log.steps.some(({ status }) => status === 'error');
   }
 
   get #freeBytes(): number {

@@ -146,10 +146,10 @@ export interface Steps<
    * function. In the result, an instance with `toJSON` or with only enumerable fields becomes plain data. Any other
    * instance without a codec fails the actor with `SYNOD_DATA_LOSS`, which the function cannot catch.
    *
-   * A result that does not fit into the actor rejects the step with `SYNOD_RECORD_TOO_LARGE`. Synod keeps 256 KiB
-   * free for the steps that compensate for this error, and the result of each may use about half of the space
-   * that is left. If there is no room to store even a short error for a step, the step does not start, and the
-   * actor fails.
+   * A result that does not fit into the actor fails it in the same way, with `SYNOD_RECORD_TOO_LARGE`. Synod keeps
+   * 256 KiB free for the steps that follow a failed step or a cancellation, and the result of each may use about half of
+   * the space that is left. If there is no room to store even a short error for a step, the step does not start,
+   * and the actor fails.
    *
    * @example
    * export const checkout = fromSteps(async ({ input, step }: Steps<{ cents: number }>) => {

@@ -30,6 +30,8 @@ type FailureCause =
   | { readonly kind: 'failed'; readonly input: InputOperation | undefined }
   /** A child has exceeded its `interruptionsMax`. `input` stands for its result. */
   | { readonly kind: 'exhausted'; readonly input: InputOperation | undefined }
+  /** The first mailbox entry is a result that cannot be stored. If `input` is set, a retry sees that instead. */
+  | { readonly kind: 'unstorable'; readonly input: InputOperation | undefined }
   /** The first mailbox entry, or asynchronous code, keeps ending its thread. A restart would only repeat that. */
   | { readonly kind: 'poisonedEntry' | 'poisonedCode' };
 
@@ -63,12 +65,13 @@ export class Supervisor {
     const head = actor.mailbox.at(0);
     const kind = head?.operation.kind;
     const isRetry = head?.retry !== undefined;
-    const isCausedByEntry = cause.kind === 'threw' || cause.kind === 'poisonedEntry';
+    const isCausedByEntry = ['threw', 'unstorable', 'poisonedEntry'].includes(cause.kind);
     const mayRestart = cause.kind === 'threw' || cause.kind === 'failed';
-    const input = cause.kind === 'failed' || cause.kind === 'exhausted' ? cause.input : undefined;
+    const input = 'input' in cause ? cause.input : undefined;
     // Whatever the cause, a later retry needs the input of an actor that has no snapshot.
     const endsEntry = isCausedByEntry || isRetry || (kind === 'start' && record.snapshot === undefined);
-    const failed = endsEntry ? failedOperationOf(head!) : input;
+    const isReplaced = cause.kind === 'unstorable' && input !== undefined;
+    const failed = endsEntry && !isReplaced ? failedOperationOf(head!) : input;
     noteFailure(record, failed, nowMs);
     // A restart would drop a retried event, which the operator may want to try again after another fix.
     const restarts = mayRestart && !isRetry && record.restarts < supervision.restartsMax;

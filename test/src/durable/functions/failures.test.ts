@@ -135,14 +135,6 @@ describe('a failed durable function', () => {
         expect((await actor.describe()).failedEvent).to.deep.equal(event);
         expect(letters).to.deep.equal([{ event, reason: 'threw' }]);
       });
-
-  it('can catch the error of a getter in a result, which is not retried', async () => {
-    const { ran, does } = recorder();
-    const result = Object.defineProperty({}, 'id', { enumerable: true, get: fails('unreadable') });
-    const { output } = await started(({ step }) => step('read', does('read', result)).catch(String));
-    expect(await output()).to.contain("the result of step 'read'");
-    expect(ran).to.deep.equal(['read']);
-  });
 });
 
 describe('the events that have arrived while a function was busy', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createMachine, forwardTo } from 'xstate';
 import { actorOf, fromSteps } from '../../../../src/durable/logic/index.ts';
-import { type Body, fails, recorder, started } from './harness.ts';
+import { type Any, type Body, fails, recorder, started } from './harness.ts';
 
 const MIB = 1024 * 1024;
 
@@ -111,28 +111,75 @@ describe('the error of a step', () => {
 });
 
 describe('a function at the size limit of its actor', () => {
-  it('gets a rejection for a result that does not fit, and can compensate', async () => {
-    const { output } = await started(async ({ step }) => {
-      const pages = [1, 2, 3, 4, 5].map((id) => step('download', () => 'p'.repeat(4 * MIB), { id }));
-      const codes = (await Promise.allSettled(pages)).map((page) =>
-        page.status === 'rejected' ? page.reason.code : 'ok',
-      );
-      return [...codes, await step('clean up', () => 'cleaned')];
+  const TOO_LARGE = 'SYNOD_RECORD_TOO_LARGE';
+  const codesOf = (failures: Any[]): string[] => failures.map(({ code }) => code);
+
+  for (const skip of [false, true])
+    it(`fails unseen by \`catch\` if a result does not fit, and continues after retry({ skip: ${skip} })`, async () => {
+      const keys: string[] = [];
+      let bytes = 4 * MIB;
+      const download = ({ idempotencyKey }: Any) => keys.push(idempotencyKey) && 'p'.repeat(bytes);
+      const body: Body = async ({ step }) => {
+        const pages = [1, 2, 3, 4].map((id) => step('download', download, { id }).catch(() => 'caught'));
+        return (await Promise.all(pages)).map((page) => page?.length);
+      };
+      const { system, actor, failures, output } = await started(body, { supervision: { restartsMax: 3 } });
+      await system.advance(60_000);
+      expect([codesOf(failures), keys.length]).to.deep.equal([[TOO_LARGE], 4]);
+      await system.crash();
+      bytes = 1;
+      await actor.retry({ skip });
+      expect(await output()).to.deep.equal([4 * MIB, 4 * MIB, 4 * MIB, skip ? undefined : 1]);
+      expect(keys.slice(4)).to.deep.equal(skip ? [] : [keys[3]]);
     });
-    const TOO_LARGE = 'SYNOD_RECORD_TOO_LARGE';
-    expect(await output()).to.deep.equal(['ok', 'ok', 'ok', TOO_LARGE, TOO_LARGE, 'cleaned']);
+
+  it('fails the statechart that has invoked it, unseen by `onError`', async () => {
+    const { ran, does } = recorder();
+    const src = fromSteps(async ({ step }) => {
+      for (;;) await step('page', () => 'p'.repeat(8 * MIB));
+    });
+    const parent = createMachine({ invoke: { src, onError: { actions: does('onError') } } });
+    const { system, failures } = await started(() => {}, { machines: { parent } });
+    await system.start('parent', { id: '1' });
+    await system.advance(0);
+    expect([codesOf(failures), ran]).to.deep.equal([[TOO_LARGE], []]);
   });
 
-  it('keeps the results of a compensation after small results have filled it', async () => {
-    const body: Body = async ({ step }) => {
-      try {
-        for (;;) await step('page', () => 'p'.repeat(20_000));
-      } catch {
+  it('fails if the output of a callee does not fit, which a retry can skip', async () => {
+    const callee = fromSteps(async () => 'o'.repeat(8 * MIB));
+    const { actor, failures, output } = await started(
+      async ({ call }) => [await call('report', 'callee').catch(() => 'caught')],
+      { input: 'i'.repeat(8 * MIB), machines: { callee } },
+    );
+    expect(codesOf(failures)).to.deep.equal([TOO_LARGE]);
+    await actor.retry({ skip: true });
+    expect(await output()).to.deep.equal([undefined]);
+  });
+
+  for (const cause of ['a failed step', 'a cancellation'])
+    it(`keeps the results of a compensation for ${cause} after small results have filled it`, async () => {
+      const body: Body = async ({ step, sleep }) => {
+        try {
+          for (const id of [1, 2, 3, 4, 5, 6, 7]) await step('page', () => 'p'.repeat(20_000), { id });
+          if (cause === 'a failed step') await step('book', fails('full'), { attemptsMax: 1 });
+          await sleep('wait', 60_000);
+        } catch {}
         return (await step('refund', () => 'r'.repeat(50_000))).length;
-      }
-    };
-    const { output } = await started(body, { input: 'i'.repeat(14.6 * MIB) });
-    expect(await output()).to.equal(50_000);
+      };
+      const { actor, output } = await started(body, { input: 'i'.repeat(14.6 * MIB) });
+      if (cause === 'a cancellation') await actor.cancel();
+      expect(await output()).to.equal(50_000);
+    });
+
+  it('cleans up after a cancellation although the result of the cancelled step does not fit', async () => {
+    const page = Promise.withResolvers();
+    const { actor, output } = await started(
+      ({ step }) => step('page', () => page.promise).catch((error) => error.outcome),
+      { input: 'i'.repeat(8 * MIB), realWaitMs: 1 },
+    );
+    await actor.cancel();
+    page.resolve('p'.repeat(8 * MIB));
+    expect(await output()).to.equal('unknown');
   });
 
   it('starts no step whose rejection would not fit', async () => {

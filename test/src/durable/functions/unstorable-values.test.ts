@@ -3,7 +3,7 @@ import { assign, createMachine, fromPromise, sendTo } from 'xstate';
 import { actorOf, idempotencyKey, withRetry } from '../../../../src/durable/logic/index.ts';
 import { createTestSystem } from '../../../../src/durable/testing/index.ts';
 import { codeOf } from '../../../errors.ts';
-import { type Any, type Body, started } from './harness.ts';
+import { type Any, type Body, fails, started } from './harness.ts';
 
 class Money {
   readonly currency = 'EUR';
@@ -33,6 +33,7 @@ class CardError extends Error {
 const codecs = {
   money: { test: (value: unknown) => value instanceof Money, encode: () => 0, decode: () => new Money() },
 };
+const UNREADABLE = Object.defineProperty({}, 'id', { enumerable: true, get: fails('unreadable') });
 const SUPERVISED = { supervision: { restartsMax: 3, backOffMs: 1 } };
 const codesOf = (failures: Any[]): string[] => failures.map(({ code }) => code);
 
@@ -93,6 +94,32 @@ describe('the result of a step', () => {
       await actor.retry();
       expect(await output()).to.equal(900);
       expect(keys).to.deep.equal([keys[0], keys[0]]);
+    });
+
+  for (const [title, source, create, text] of [
+    ['a Response', 'a service', () => new Response(), 'services.charge was called'],
+    ['a function', 'a service', () => ({ run() {} }), 'services.charge was called'],
+    ['a stream', 'a service', () => new ReadableStream(), 'services.charge was called'],
+    ['16 MiB', 'a service', () => Buffer.alloc(16 << 20), 'more than 15 MiB'],
+    ['16 MiB', 'the step', () => Buffer.alloc(16 << 20), 'bytes'],
+    ['a getter that throws', 'a service', () => UNREADABLE, 'unreadable'],
+    ['a getter that throws', 'the step', () => UNREADABLE, "the result of step 'charge'"],
+  ] as const)
+    it(`is asked for again with the same key, unseen by \`catch\`, if ${source} returns ${title}`, async () => {
+      const keys: string[] = [];
+      const charge = (key: string): unknown => (keys.push(key) === 1 ? create() : 'paid');
+      const { system, actor, failures, output } = await started(
+        ({ step, services }) =>
+          step('charge', ({ idempotencyKey: key }) =>
+            source === 'the step' ? charge(key) : services.charge(key).catch(() => 'declined'),
+          ).catch(() => 'declined'),
+        { services: { charge }, ...SUPERVISED },
+      );
+      await system.advance(60_000);
+      expect([failures.length, keys.length]).to.deep.equal([1, 1]);
+      expect(failures[0].message).to.include(text);
+      await actor.retry();
+      expect([await output(), keys]).to.deep.equal(['paid', [keys[0], keys[0]]]);
     });
 
   it('can be skipped if it cannot be stored', async () => {
@@ -168,6 +195,12 @@ describe('the ending of a promise', () => {
       await system.advance(0);
       expect((await actor.getSnapshot()).context.kept.toCents()).to.equal(900);
       expect(keys).to.deep.equal([keys[0], keys[0]]);
+    });
+
+    it(`fails the actor without a restart if a getter of the result throws, with ${title}`, async () => {
+      let runs = 0;
+      const { failures } = await invoking(wrap(fromPromise(async () => ++runs && UNREADABLE)), SUPERVISED);
+      expect([failures.length, runs]).to.deep.equal([1, 1]);
     });
 
     it(`reaches \`onError\` and the context whatever the error is, with ${title}`, async () => {

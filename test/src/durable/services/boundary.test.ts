@@ -198,12 +198,13 @@ describe('the values in a call of a service', () => {
     const codecs = {
       marker: { test: (value: unknown) => value instanceof Marker, encode: String, decode: fails('bug') },
     };
-    const { result, calls } = await called((query) => query(), {
-      returns: new Marker(),
-      machines: { codecs },
-    });
-    expect(result.message).to.include('was called, but its result is lost');
-    expect(calls).to.have.length(1);
+    let calls = 0;
+    const { failures } = await started(
+      ({ step, services }) => step('call', () => services.query().catch(() => 'declined')),
+      { services: { query: () => ++calls && new Marker() }, machines: { codecs } },
+    );
+    expect(failures[0].message).to.include('was called, but its result is lost');
+    expect(calls).to.equal(1);
   });
 
   it('keep the raw strings of a template, also inside an object', async () => {

@@ -85,18 +85,17 @@ describe('the services of a system', () => {
     expect(reasons).to.deep.equal(['early', 'SYNOD_ATTEMPT_TIMEOUT', 'call']);
   });
 
-  for (const [title, code, text, runs] of [
-    ['a function', ({ mail }: Any) => mail.send({ done() {} }), 'was not called', 0],
-    ['a stream', ({ mail }: Any) => mail.send(Readable.from([])), 'Readable', 0],
-    ['a promise', ({ mail }: Any) => mail.send([Promise.resolve()]), 'Promise', 0],
-    ['a result that is a stream', ({ mail }: Any) => mail.send(), 'was called', 1],
-    ['a missing method', ({ mail }: Any) => mail.send.twice(), 'is undefined', 0],
-    ['a property that is read', ({ mail }: Any) => `${mail.send}`, 'can only be called', 0],
+  for (const [title, code, text] of [
+    ['a function', ({ mail }: Any) => mail.send({ done() {} }), 'was not called'],
+    ['a stream', ({ mail }: Any) => mail.send(Readable.from([])), 'Readable'],
+    ['a promise', ({ mail }: Any) => mail.send([Promise.resolve()]), 'Promise'],
+    ['a missing method', ({ mail }: Any) => mail.send.twice(), 'is undefined'],
+    ['a property that is read', ({ mail }: Any) => `${mail.send}`, 'can only be called'],
   ] as const)
     it(`name the method, and cause no retry, for ${title}`, async () => {
       let count = 0;
-      const { result } = await called({ mail: { send: () => ++count && new ReadableStream() } }, code);
-      expect([result.code, count]).to.deep.equal(['SYNOD_BAD_SERVICE_CALL', runs]);
+      const { result } = await called({ mail: { send: () => ++count } }, code);
+      expect([result.code, count]).to.deep.equal(['SYNOD_BAD_SERVICE_CALL', 0]);
       expect(result.message).to.include('services.mail.send').and.include(text);
     });
 
