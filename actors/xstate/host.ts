@@ -3,7 +3,7 @@
  * their logic, so they work for every kind of logic, including custom and wrapped logic.
  */
 import type { AnyActor, AnyActorRef, EventObject, InspectionEvent, Observer, Subscription } from 'xstate';
-import { hasStarted, interceptActions, type PrivateActor } from './actors.ts';
+import { hasStarted, interceptActions, type PlannedAction, type PrivateActor } from './actors.ts';
 
 /**
  * The operations that XState reports to a host. They correspond to the runtime operations of the interface for
@@ -27,6 +27,8 @@ export interface ActorHost {
    * the event.
    */
   admits(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): boolean;
+  /** Called with the promise that an action has returned, which XState ignores. */
+  actionPending(promise: Promise<unknown>): void;
   /** Returns whether the target of `stopChild` stands for a descendant that no longer exists. */
   isGone(target: unknown): boolean;
   /** Called when user code has called `on`, `subscribe` or `inspect`. Returns the subscription for that code. */
@@ -90,9 +92,19 @@ export class ActorHooks {
         // XState stops the child only after the transition, which may already create its successor.
         if (child?._parent === actor) this.host.stopping(child);
       }
-      if (!action.type.startsWith('xstate.')) this.customActions += 1;
-      execute(action);
+      const isCustom = !action.type.startsWith('xstate.');
+      if (isCustom) this.customActions += 1;
+      execute(isCustom ? this.#observed(action) : action);
     });
+  }
+
+  #observed(action: PlannedAction): PlannedAction {
+    const exec: PlannedAction['exec'] = (info, params) => {
+      const result: unknown = action.exec?.(info, params);
+      // The `then` of a subclass or of another thenable may start work, such as a lazy query.
+      if (result instanceof Promise && result.constructor === Promise) this.host.actionPending(result);
+    };
+    return { ...action, exec };
   }
 }
 

@@ -60,8 +60,8 @@ export interface CreateActorSystemOptions<Config = never, Services = object>
   readonly machines: URL | string;
   /**
    * Plain data for the `provide` function of the machines module, such as addresses and credentials. Each
-   * executor thread of this process gets a copy. It is never stored, traced or sent to another host. Defaults
-   * to `undefined`.
+   * executor thread of this process gets a copy. It is never stored, traced or sent to another host. Its
+   * values of twelve or more characters are redacted in the errors of actors. Defaults to `undefined`.
    *
    * It can hold primitives, plain objects, arrays, `Map`, `Set`, `Date`, `RegExp`, `Buffer`, `Uint8Array` and
    * `process.env`. Any other value is rejected with `SYNOD_BAD_OPTION`, and so is a `config` for a module

@@ -3,7 +3,8 @@ import { RecordTooLargeError } from '../../../actors/support/errors.ts';
 import { DataLossError, IncompleteSnapshotError, UndecodableError } from '../logic/errors.ts';
 import { type Outgoing, withOutgoing } from '../logic/remote-actor.ts';
 import { responseOf } from '../logic/responses.ts';
-import { describeThrown, stackOf } from '../logic/thrown.ts';
+import { describeError } from '../logic/retry/attempt.ts';
+import { describeThrown, type Redactor, stackOf } from '../logic/thrown.ts';
 import { endEventOf } from '../logic/watch.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import { isInvocationPath } from '../messages/addresses.ts';
@@ -30,6 +31,7 @@ interface UserDataOptions {
   readonly codecs: CodecSource | undefined;
   /** Absent where the data belongs to no running system, and is not checked. */
   readonly settings?: CallerSettings;
+  readonly redactor?: Redactor | undefined;
   /** Delivers the events that are sent through references in unpacked data. */
   readonly outgoing: Outgoing;
 }
@@ -102,8 +104,9 @@ export class UserData {
     }
   }
 
-  /** Packs any value that user code may throw. Never throws. */
-  packThrown(thrown: unknown): Uint8Array {
+  /** Packs any value that user code may throw, without the secrets of `config`. Never throws. */
+  packThrown(original: unknown): Uint8Array {
+    const thrown = this.redactThrown(original);
     const isData = typeof thrown !== 'symbol' && typeof thrown !== 'function';
     const bytes = isData ? this.tryPack(thrown, ERROR_BYTES_MAX) : undefined;
     if (bytes !== undefined) return bytes;
@@ -114,6 +117,30 @@ export class UserData {
   /** Returns a copy of as much of a thrown value as fits. Never throws. */
   copyThrown(thrown: unknown, bytesMax: number): unknown {
     return withOutgoing(this.#options.outgoing, () => salvage(thrown, this.#codec, bytesMax));
+  }
+
+  /**
+   * Returns a thrown value, or a redacted copy if it quotes a secret of `config`. The original stays as it is, because it
+   * may share objects with a client. Never throws.
+   */
+  redactThrown(thrown: unknown): unknown {
+    const { redactor, outgoing } = this.#options;
+    if (redactor === undefined) return thrown;
+    let hasSecret = false;
+    const redact: Redactor = (text) => {
+      const redacted = redactor(text);
+      hasSecret ||= redacted !== text;
+      return redacted;
+    };
+    let copy = this.copyThrown(thrown, DATA_BYTES_MAX);
+    try {
+      copy = withOutgoing(outgoing, () => this.#codec.redact(copy, redact));
+    } catch {
+      // A codec may reject the redacted data.
+      const { message, name, code } = describeError(copy);
+      copy = Object.assign(new Error(redact(message)), name && { name }, code !== undefined && { code });
+    }
+    return hasSecret ? copy : thrown;
   }
 
   /**

@@ -108,6 +108,7 @@ export class Executor implements WorkerProgram {
       runFor,
       shutDown,
       report: (report) => outbox.report(report),
+      schedule: () => this.#schedule(),
       warnOfAborts: () => this.#warnOfAborts(),
       isSuspended: ({ number }) => this.#queues.progressOf(number) !== undefined,
       stopAll: () => {
@@ -220,6 +221,7 @@ export class Executor implements WorkerProgram {
       alarm,
       // Nothing would start the attempt of an in-memory actor later.
       holdsAttempts: (activation) => this.#settings.isDurable && this.#drain.holds(activation),
+      noteAction: (activation, promise) => this.#drain.noteAction(activation, promise),
       adapt: (activation, run) => this.#adapt(activation, run),
       saveLater: (activation, delayMs) => this.#saveLater(activation, delayMs),
     };

@@ -69,15 +69,25 @@ export function describeFailure(thrown: unknown): string {
 
 /** Shorter values match ordinary words and numbers by chance, and are too short to be secrets. */
 const CHARACTERS_MIN = 4;
+/** Programs compare the errors of actors with shorter values, such as a currency or a region. */
+const SECRET_CHARACTERS_MIN = 12;
 
 /** Replaces every value of `config` that occurs in a string with `[config]`. */
 export function redact(text: string, config: unknown): string {
-  const secrets = [...new Set(textsIn(config, new Set()))].filter(({ length }) => length >= CHARACTERS_MIN);
-  if (secrets.length === 0) return text;
+  return redactorOf(config, CHARACTERS_MIN)?.(text) ?? text;
+}
+
+export type Redactor = (text: string) => string;
+
+/** Returns a function like {@link redact} for the longer values of `config`, or undefined if it has none. */
+export function redactorOf(config: unknown, lengthMin: number = SECRET_CHARACTERS_MIN): Redactor | undefined {
+  const secrets = [...new Set(textsIn(config, new Set()))].filter(({ length }) => length >= lengthMin);
+  if (secrets.length === 0) return undefined;
   const patterns = secrets
     .sort((one, other) => other.length - one.length)
     .map((secret) => RegExp.escape(secret));
-  return text.replace(new RegExp(patterns.join('|'), 'g'), '[config]');
+  const pattern = new RegExp(patterns.join('|'), 'g');
+  return (text) => text.replace(pattern, '[config]');
 }
 
 function textsIn(value: unknown, seen: Set<unknown>): string[] {

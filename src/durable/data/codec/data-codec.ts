@@ -1,3 +1,4 @@
+import type { Redactor } from '../../logic/thrown.ts';
 import { unpackUnversioned } from '../migrations/unversioned-data.ts';
 import type { Codec, Codecs } from './codecs.ts';
 import type { DataLoss } from './data-loss.ts';
@@ -41,6 +42,13 @@ export class DataCodec {
     const writer = new TokenWriter();
     this.walk(value, writer, onLoss);
     return writer.finish();
+  }
+
+  /** Returns a copy in which `redactor` has replaced the strings. Throws like {@link pack} and {@link unpack}. */
+  redact(value: unknown, redactor: Redactor): unknown {
+    const writer = new TokenWriter();
+    new ValueWriter(writer, this.#codecs, undefined, redactor).write(value);
+    return this.unpack(writer.finish());
   }
 
   /** Adds the tokens of a value to a sink. Otherwise, it behaves like {@link pack}. */

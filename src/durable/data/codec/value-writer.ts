@@ -4,6 +4,7 @@ import { type BuiltInClass, isError, isPrototypeOfBuiltIn } from '../../../../ac
 import { isActor } from '../../../../actors/xstate/actors.ts';
 import { addressOfActor } from '../../logic/references.ts';
 import { RemoteActor } from '../../logic/remote-actor.ts';
+import type { Redactor } from '../../logic/thrown.ts';
 import { type Binary, binaryClassOf, bytesOf } from './binaries.ts';
 import { DATE, describeInstance, hiddenScalarKeysOf, isExactly, isTemplate } from './classes.ts';
 import type { Codec } from './codecs.ts';
@@ -34,6 +35,7 @@ const NO_KEYS: readonly string[] = [];
 export class ValueWriter {
   readonly #codecs: ReadonlyMap<string, Codec>;
   readonly #onLoss: ((loss: DataLoss) => void) | undefined;
+  readonly #redactor: Redactor | undefined;
   readonly #tokens: TokenSink;
   #frame: WalkFrame | undefined;
   /**
@@ -50,7 +52,9 @@ export class ValueWriter {
     tokens: TokenSink,
     codecs: ReadonlyMap<string, Codec>,
     onLoss: ((loss: DataLoss) => void) | undefined,
+    redactor?: Redactor,
   ) {
+    this.#redactor = redactor;
     this.#tokens = tokens;
     this.#codecs = codecs;
     this.#onLoss = onLoss;
@@ -109,13 +113,20 @@ export class ValueWriter {
   }
 
   #writeValue(value: unknown): void {
-    if (typeof value === 'string') this.#tokens.addString(value);
+    if (typeof value === 'string') this.#tokens.addString(this.#redacted(value));
     else if (typeof value === 'number') this.#tokens.addNumber(value);
     else if (typeof value === 'object' && value !== null) this.#writeObject(value, 0);
     else if (typeof value === 'bigint') this.#tokens.addBigInt(value);
     else if (typeof value === 'function') this.#drop(value, 'a function');
     else if (typeof value === 'symbol') this.#drop(value, 'a symbol', wasChildIgnored(this.#frame));
     else this.#tokens.addConstant(value as boolean | null | undefined);
+  }
+
+  /** Spares `name` and `code`, by which programs recognize an error. */
+  #redacted(text: string): string {
+    if (this.#redactor === undefined) return text;
+    const key = this.#frame?.keys?.[this.#frame.index];
+    return key === 'name' || key === 'code' ? text : this.#redactor(text);
   }
 
   #writeObject(value: object, toJsonCalls: number): void {
@@ -210,7 +221,7 @@ export class ValueWriter {
     if (className === 'DOMException') {
       this.#tokens.addObject(tags.DOM_EXCEPTION, error);
       this.#tokens.addString(String(error.name));
-      this.#tokens.addString(String(error.message));
+      this.#tokens.addString(this.#redacted(String(error.message)));
     } else {
       this.#tokens.addObject(tags.ERROR, error);
       this.#tokens.addString(className);
@@ -277,8 +288,11 @@ export class ValueWriter {
       tokens.addString(flags);
       tokens.addNumber(Number((value as RegExp).lastIndex));
     } else if (builtIn === URL) {
-      this.#tokens.addObject(tags.URL_OBJECT, value);
-      tokens.addString(URL.prototype.toString.call(value));
+      const href = URL.prototype.toString.call(value);
+      const text = this.#redacted(href);
+      // A redacted URL may be invalid, so it becomes a string.
+      if (text === href) this.#tokens.addObject(tags.URL_OBJECT, value);
+      tokens.addString(text);
     } else if (types.isBoxedPrimitive(value)) {
       this.#tokens.addObject(tags.BOXED, value);
       this.#writeValue((builtIn.prototype as object).valueOf.call(value));

@@ -7,6 +7,8 @@ export interface ActivationScheduler {
   readonly alarm: Alarm;
   /** Returns whether an activation must start no further attempt without a permit. */
   holdsAttempts(activation: number): boolean;
+  /** Lets a close or a move wait for the promise that an action has returned. */
+  noteAction(activation: number, promise: Promise<unknown>): void;
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
   adapt<Result>(activation: number, run: () => Result): Result;
   /** Calls `Activation.save` after a delay, and after the tasks that have arrived by then. */

@@ -443,7 +443,9 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
-  fail(kind: 'threw' | 'failed', error: unknown, exhausted?: InputOperation): void {
+  fail(kind: 'threw' | 'failed', thrown: unknown, exhausted?: InputOperation): void {
+    this.deployed.code.serviceUse?.explain(thrown, {});
+    const error = this.data.redactThrown(thrown);
     if (this.unsavedMacrosteps !== undefined) {
       // The repetition may not lead to an error of asynchronous code again.
       if (kind === 'failed') this.outbox.warn(new UncaughtError(error));
@@ -453,7 +455,6 @@ export class Activation extends InstanceServices implements InstanceOptions {
     }
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
-    this.deployed.code.serviceUse?.explain(error, {});
     const bytes = this.deployed.data.packThrown(error);
     const timer =
       this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.deployed), this.macrostepTrace);
@@ -486,7 +487,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
       try {
         this.#monitor.tracer.outsideMacrostep(() => instance?.stop());
       } catch (error) {
-        this.outbox.warn(new UncaughtError(error));
+        this.outbox.warn(new UncaughtError(this.data.redactThrown(error)));
       }
     });
   }
@@ -560,6 +561,10 @@ export class Activation extends InstanceServices implements InstanceOptions {
   failed(error: unknown): void {
     // Defer the failure, because XState is still processing an event.
     this.scheduler.alarm(0, () => this.#isOver || this.fail('failed', error));
+  }
+
+  actionPending(promise: Promise<unknown>): void {
+    this.scheduler.noteAction(this.number, promise);
   }
 
   listenerAdded(): void {
@@ -687,7 +692,7 @@ export class Activation extends InstanceServices implements InstanceOptions {
   }
 
   #refuseLoad(error: SynodError): void {
-    this.#monitor.fail(error);
+    this.#monitor.fail(this.data.redactThrown(error));
     this.stop();
     this.outbox.report({
       kind: 'unreadable',

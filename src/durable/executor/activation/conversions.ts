@@ -126,11 +126,15 @@ export function operationOfInput(
 /** Packs the end of a child or an attempt. A result that cannot be stored becomes a rejection that fails the actor. */
 function packEnding(
   key: ActorKey,
-  event: EventObject,
+  ending: EventObject,
   { data, isDurable }: InputStorage,
   onChange?: () => void,
 ): Uint8Array | undefined {
-  const isResult = !isRejection(event);
+  const isResult = !isRejection(ending);
+  const thrown = isResult ? undefined : errorOfRejection(ending);
+  const redacted = isResult ? undefined : data.redactThrown(thrown);
+  const event = Object.is(redacted, thrown) ? ending : asRejection(ending, redacted);
+  if (event !== ending) onChange?.();
   const onLoss: PackOptions['onLoss'] = ({ lacks }) => {
     // The context would reject the instance, but accepts its copy.
     if (lacks === 'methods' && data.isStrict) onChange?.();
@@ -141,7 +145,7 @@ function packEnding(
     // An in-memory actor receives the event itself, however large it is.
     if (!isDurable && !isDataLoss(error)) return undefined;
     onChange?.();
-    const copy = data.copyThrown(isResult ? error : errorOfRejection(event), DATA_BYTES_MAX - HEADROOM_BYTES);
+    const copy = data.copyThrown(isResult ? error : redacted, DATA_BYTES_MAX - HEADROOM_BYTES);
     return data.pack(key, { ...asRejection(event, copy), ...(isResult && { isFatal: true }) }, EVENT);
   }
 }

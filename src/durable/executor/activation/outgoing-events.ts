@@ -14,7 +14,7 @@ import type { Outbox } from './outbox.ts';
 import { traced } from './sent-reports.ts';
 
 interface OutgoingEventsOptions {
-  readonly code: Pick<UserCode, 'codecs' | 'machines'>;
+  readonly code: Pick<UserCode, 'codecs' | 'machines' | 'redactor'>;
   readonly settings: CallerSettings;
   readonly outbox: Outbox;
   readonly tracing: ExecutorTracing;
@@ -33,7 +33,7 @@ export class OutgoingEvents implements Outgoing {
   constructor(options: OutgoingEventsOptions) {
     const { code, settings } = options;
     this.#options = options;
-    this.data = new UserData({ codecs: code.codecs, settings, outgoing: this });
+    this.data = new UserData({ codecs: code.codecs, redactor: code.redactor, settings, outgoing: this });
   }
 
   /**

@@ -12,6 +12,8 @@ interface DrainHost extends DetachedHost {
   /** Returns whether a task of the actor has begun, and is waiting. */
   isSuspended(activation: Activation): boolean;
   shutDown(activation: Activation): void;
+  /** Calls {@link ExecutorDrain.check} soon. */
+  schedule(): void;
   /** Warns of {@link ExecutorDrain.abortedAttempts}, and resets that number. */
   warnOfAborts(): void;
   /** Posts the reports so far, drops all tasks, and stops all actors. */
@@ -30,6 +32,10 @@ export class ExecutorDrain {
   #exempt: Set<number> | undefined;
   /** After a `settle` or `drain` task, the actors whose promises have been running ever since. */
   #busy: Set<Activation> | undefined;
+  /** The number of unfinished async actions of each activation. These may outlive the activation. */
+  readonly #actions = new Map<number, number>();
+  /** After a `settle` or `drain` task, the activations whose async actions have been running ever since. */
+  #acting = new Set<number>();
   #detaches = false;
   /** The children that wait for a service which cannot finish during the drain. */
   readonly #stuck = new WeakSet<AnyActorRef>();
@@ -56,6 +62,21 @@ export class ExecutorDrain {
     this.#busy?.add(activation);
   }
 
+  /** Waits for an async action as for a promise of its actor. */
+  noteAction(activation: number, promise: Promise<unknown>): void {
+    const actions = this.#actions;
+    actions.set(activation, (actions.get(activation) ?? 0) + 1);
+    const end = (): void => {
+      actions.set(activation, actions.get(activation)! - 1);
+      if (actions.get(activation)! > 0) return;
+      actions.delete(activation);
+      this.#acting.delete(activation);
+      if (this.#busy !== undefined) this.#host.schedule();
+    };
+    // A rejection stays unhandled, and so fails the actor.
+    void promise.finally(end);
+  }
+
   /** Starts the time limit of a task, which may have to wait behind others. */
   noteArrived({ withinMs, detaches }: Extract<HandoverTask, { readonly kind: 'drain' }>): void {
     const end = (): void => {
@@ -80,6 +101,7 @@ export class ExecutorDrain {
       if (task.kind === 'drain') this.phase = 'draining';
       this.#detaches = task.detaches;
       this.#busy = new Set(this.#host.activations.values());
+      this.#acting = new Set(this.#actions.keys());
       for (const activation of this.#busy) this.update(activation);
     }
   }
@@ -106,6 +128,7 @@ export class ExecutorDrain {
     if (activation === undefined || !this.#busy?.has(activation)) return false;
     // A suspended task may hold the result of a promise.
     if (this.#isInMacrostep(activation) || activation.isBusy(this.#isIgnored)) return true;
+    if (this.#actions.has(activation.number)) return true;
     this.#busy.delete(activation);
     if (this.phase !== 'draining') return false;
     this.#prepareStop(activation);
@@ -117,6 +140,7 @@ export class ExecutorDrain {
   check(): void {
     if (this.#busy === undefined) return;
     for (const activation of this.#busy) if (this.update(activation)) return;
+    if (this.#acting.size > 0) return;
     this.#busy = undefined;
     if (this.phase === 'draining') this.end();
     else this.#host.report({ kind: 'settled' });

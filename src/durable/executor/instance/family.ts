@@ -7,6 +7,7 @@ import { routePromise } from '../../../../actors/xstate/promises.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
+import type { UserData } from '../../data/user-data.ts';
 import { gateMachine } from '../../logic/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../logic/remote-actor.ts';
 import { waitingAddressOf } from '../../logic/responses.ts';
@@ -106,6 +107,7 @@ export interface FamilyOptions {
    */
   readonly incarnation: string;
   readonly outgoing: Outgoing;
+  readonly data?: UserData;
   /** Undefined unless the system keeps emitted events. */
   readonly recorder?: EmitRecorder | undefined;
   readonly interception?: Interception | undefined;
@@ -119,6 +121,8 @@ export interface FamilyOptions {
   failed(error: unknown): void;
   /** Called before a new or restored child starts. */
   noteChild?(child: AnyActorRef, number: number): void;
+  /** Called with the promise that an action has returned. */
+  actionPending?(promise: Promise<unknown>): void;
   /** Called if asynchronous code adds a listener, which cannot be saved. */
   listenerAdded?(): void;
 }
@@ -454,8 +458,10 @@ export class Family implements ActorHost {
     if (isDue) {
       this.hasChanged = true;
       // A function keeps the errors of its steps itself.
-      if (isChildError(event.type) && !functionOf(logicOf(receiver)))
-        this.childError = describeError(Reflect.get(event, 'error'));
+      if (isChildError(event.type) && !functionOf(logicOf(receiver))) {
+        const error: unknown = Reflect.get(event, 'error');
+        this.childError = describeError(this.#options.data?.redactThrown(error) ?? error);
+      }
       return true;
     }
     // No saved state depends on the remaining events.
@@ -465,6 +471,10 @@ export class Family implements ActorHost {
     if (this.isInMacrostep) this.queue(input);
     else this.#options.arrived(input);
     return false;
+  }
+
+  actionPending(promise: Promise<unknown>): void {
+    this.#options.actionPending?.(promise);
   }
 
   isGone(target: unknown): boolean {

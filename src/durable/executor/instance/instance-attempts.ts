@@ -262,6 +262,11 @@ export class InstanceAttempts implements DurableAttemptHost {
     this.#options.attemptFailed?.(error, attempt);
   }
 
+  redact(error: unknown): unknown {
+    const { data } = this.#options;
+    return data === undefined ? error : data.redactThrown(error);
+  }
+
   post(child: AnyActorRef, event: EventObject): void {
     this.#options.arrived(this.#family.inputOf(child, event, undefined));
   }

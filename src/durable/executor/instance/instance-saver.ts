@@ -1,6 +1,7 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
 import { parentOf } from '../../../../actors/xstate/actors.ts';
 import type { ChildAlias, SavedInstance, SavedMachine, SavedTimer } from '../../data/saved-machine.ts';
+import type { UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
@@ -14,6 +15,7 @@ export interface InstanceSaverOptions {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
+  readonly data?: UserData;
   /** Returns the name under which the machines module exports a child's machine. */
   exportNameOf?(machine: AnyStateMachine): string | undefined;
 }
@@ -77,6 +79,10 @@ export class InstanceSaver implements KnownChildren {
 
   numberOf(child: AnyActorRef): number {
     return this.#family.numberOf(child);
+  }
+
+  redact(error: unknown): unknown {
+    return this.#options.data?.redactThrown(error) ?? error;
   }
 
   aliasOf(child: AnyActorRef): ChildAlias | undefined {

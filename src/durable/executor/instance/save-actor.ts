@@ -41,6 +41,8 @@ import {
 export interface KnownChildren {
   readonly logic: LogicLocator;
   numberOf(child: AnyActorRef): number;
+  /** Returns the error of a child, or a copy without the secrets of `config`. */
+  redact(error: unknown): unknown;
   aliasOf(child: AnyActorRef): ChildAlias | undefined;
   entriesOf(
     actor: AnyActorRef,
@@ -91,7 +93,8 @@ export function saveActor(
   if (isWrapped) markChanged(actor);
   const wrapper = isWrapped ? additionsOf(actor, snapshot) : undefined;
   if (isWrapped && wrapper === undefined) return saveOther(actor, childInfo);
-  const { status, value, context, output, error, machine } = snapshot;
+  const { status, value, context, output, machine } = snapshot;
+  const error = status === 'error' ? childInfo.redact(snapshot.error) : snapshot.error;
   const children = saveChildren(actor, listingOf(actor, snapshot), childInfo, last);
   const { keyHistory } = snapshot as FunctionSnapshot;
   const guards = providedGuards.get(machine);
@@ -131,6 +134,7 @@ function saveOther(actor: AnyActorRef, childInfo: KnownChildren): SavedMachine {
   const unsettled = childInfo.unsettledState(actor);
   const saved = unsettled ?? persist(actor);
   if (unsettled === undefined && saved !== actor.getSnapshot()) markChanged(actor);
+  if (saved.status === 'error') return { ...saved, error: childInfo.redact(saved.error) };
   // A task creates its children again when it restarts.
   if (isTask(actor)) return isPromise(actor) ? fixed(Object.assign({}, saved)) : saved;
   if (hasEnded(actor)) return saved;

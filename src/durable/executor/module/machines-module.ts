@@ -7,6 +7,7 @@ import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
 import type { AnyProvide } from '../../logic/provide.ts';
 import { scheduleMachine } from '../../logic/schedules/schedule-machine.ts';
 import type { ServiceUse } from '../../logic/steps/work/service-use.ts';
+import type { Redactor } from '../../logic/thrown.ts';
 import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import { checkMigrations } from './check-migrations.ts';
 import { describeType } from './config.ts';
@@ -56,6 +57,8 @@ export interface UserCode {
   readonly services?: object | undefined;
   /** Set once `provide` has been called with those. */
   readonly serviceUse?: ServiceUse;
+  /** Set once `provide` has received a `config` that may hold secrets. */
+  readonly redactor?: Redactor | undefined;
   /** All exports of the module. They are searched for the logic of unnamed children. */
   readonly exported: ModuleExports;
 }

@@ -2,7 +2,7 @@ import type { AnyStateMachine } from 'xstate';
 import { realClock } from '../../../../actors/platform/real-time.ts';
 import type { AnyProvide } from '../../logic/provide.ts';
 import { ServiceUse } from '../../logic/steps/work/service-use.ts';
-import { describeFailure, redact } from '../../logic/thrown.ts';
+import { describeFailure, redact, redactorOf } from '../../logic/thrown.ts';
 import { type CheckedProvided, checkProvided } from './check-provided.ts';
 import { describeType } from './config.ts';
 import { CloseFailedError, ProvideFailedError } from './errors.ts';
@@ -41,7 +41,7 @@ export async function provideCode(
   const close = (withinMs = CLOSE_MS): Promise<void> => closeAll(closers, config, withinMs);
   if (provide === undefined) return { code, close };
   try {
-    const { serviceUse = new ServiceUse(code.services) } = code;
+    const { serviceUse = new ServiceUse(code.services), redactor = redactorOf(config) } = code;
     const called = call(provide, config, serviceUse, closers);
     // The function may be waiting for a connection whose failure caused that error.
     const interrupted = uncaught?.then(({ error }) => {
@@ -50,7 +50,7 @@ export async function provideCode(
     });
     const provided = await (interrupted === undefined ? called : Promise.race([called, interrupted]));
     checkProvided(provided, code.machines, config);
-    return { code: withProvided({ ...code, serviceUse }, provided), close };
+    return { code: withProvided({ ...code, serviceUse, redactor }, provided), close };
   } catch (error) {
     // The failure of `provide` is the one to fix first.
     await close().catch(() => {});

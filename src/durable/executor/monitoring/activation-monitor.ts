@@ -2,6 +2,7 @@ import type { StateValue } from 'xstate';
 import type { Clock } from '../../../../actors/core/world.ts';
 import type { TraceContext } from '../../../support/tracing/span-context.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
+import type { UserData } from '../../data/user-data.ts';
 import { isLastResult } from '../../logic/retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../../logic/retry/attempt-host.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
@@ -27,6 +28,7 @@ export interface Monitoring {
 interface Subject {
   readonly key: ActorKey;
   readonly incarnation: string;
+  readonly data: UserData;
   readonly instance: Instance | undefined;
 }
 
@@ -48,7 +50,7 @@ export class ActivationMonitor {
     this.#subject = subject;
     [this.#machine] = subject.key;
     this.#monitoring = monitoring;
-    this.tracer = new ActivationTracer(subject.key, monitoring.tracing);
+    this.tracer = new ActivationTracer(subject.key, monitoring.tracing, subject.data);
     this.#attachInspector();
   }
 

@@ -3,6 +3,7 @@ import { subscribeAsHost } from '../../../../actors/xstate/host.ts';
 import { wrapStart } from '../../../../actors/xstate/overrides.ts';
 import type { TraceContext } from '../../../support/tracing/span-context.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
+import type { UserData } from '../../data/user-data.ts';
 import { ATTEMPT_ENDED, type AttemptTrace } from '../../logic/retry/attempt-host.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { idOf, isInvocationPath, machineOf } from '../../messages/addresses.ts';
@@ -23,6 +24,7 @@ interface Invocation {
 export class ActivationTracer {
   readonly #key: ActorKey;
   readonly #tracing: ExecutorTracing;
+  readonly #data: UserData;
   /** The span of the current macrostep, or between macrosteps that of the last one. */
   #macrostep: ActorSpan | undefined;
   // Most actors are not traced, so these are created on demand.
@@ -33,9 +35,10 @@ export class ActivationTracer {
   /** Timers with higher numbers were started by the current macrostep. */
   #lastTimer = 0;
 
-  constructor(key: ActorKey, tracing: ExecutorTracing) {
+  constructor(key: ActorKey, tracing: ExecutorTracing, data: UserData) {
     this.#key = key;
     this.#tracing = tracing;
+    this.#data = data;
   }
 
   /** The context for the events that the current macrostep sends. */
@@ -178,8 +181,8 @@ export class ActivationTracer {
     this.#open = (this.#open ?? new Set<ActorSpan>()).add(span);
     subscribeAsHost(child, {
       complete: () => end(child.getSnapshot().status === 'done' ? 'done' : 'stopped'),
-      error(error) {
-        span.fail(error);
+      error: (error) => {
+        span.fail(this.#data.redactThrown(error));
         end('error');
       },
     });

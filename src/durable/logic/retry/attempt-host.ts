@@ -105,6 +105,8 @@ export interface AttemptHost {
   /** Calls the code of an attempt. In a race test, that may happen later. */
   call(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown;
   noteFailure(error: unknown, attempt: FailedAttempt): void;
+  /** Returns an error, or a copy without the secrets of `config`. */
+  redact(error: unknown): unknown;
 }
 
 /** What an actor system also knows about an attempt, from its journal. */

@@ -313,7 +313,8 @@ export class Attempt {
     this.#post({ kind: 'done', output });
   }
 
-  #postFatal(error: unknown): void {
+  #postFatal(thrown: unknown): void {
+    const error = this.#options.host.redact(thrown);
     this.#isInDoubt = true;
     this.#trace?.fail(error);
     this.#post({ kind: 'error', lastError: describeError(error), error }, error, { isFatal: true });
@@ -321,12 +322,14 @@ export class Attempt {
 
   /** Calls `retryIf` and `backOffMs` before the error is stored, because a stored error may lose its class. */
   #fail(error: unknown): void {
-    const { policy, number } = this.#options;
-    this.#trace?.fail(error);
-    const lastError = describeError(error);
-    const giveUp = (thrown: unknown): void => this.#post({ kind: 'error', lastError, error: thrown }, error);
+    const { policy, number, host } = this.#options;
+    const redacted = host.redact(error);
+    this.#trace?.fail(redacted);
+    const lastError = describeError(redacted);
+    const giveUp = (thrown: unknown): void =>
+      this.#post({ kind: 'error', lastError, error: thrown }, redacted);
     const decide = (willRetry: boolean): void =>
-      willRetry ? this.#post(this.#retryAfter(error, lastError), error) : giveUp(error);
+      willRetry ? this.#post(this.#retryAfter(error, lastError), redacted) : giveUp(redacted);
     let decision: boolean | PromiseLike<boolean>;
     try {
       // Another attempt would only repeat the effects of this one.

@@ -85,6 +85,10 @@ export class PlainHost implements AttemptHost {
   traceAttempt(): undefined {}
   noteFailure(): void {}
 
+  redact(error: unknown): unknown {
+    return error;
+  }
+
   #addSemaphore(actor: AnyActorRef, request: LimitedAttempt): LocalSemaphore {
     const { key, total } = request;
     if (this.#semaphores.size >= this.#sweepSize) {

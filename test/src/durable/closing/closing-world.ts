@@ -39,6 +39,8 @@ export class ClosingWorld implements AsyncDisposable {
   readonly starts = new Map<string, string[]>();
   /** The time at which each job was aborted. */
   readonly aborts = new Map<string, number>();
+  /** The jobs whose async action has finished. */
+  readonly finishedActions = new Set<string>();
   readonly executors = new Map<string, Executor>();
 
   private constructor({ protocol, partitions }: Layout) {
@@ -161,7 +163,26 @@ export class ClosingWorld implements AsyncDisposable {
       on: { flip: {} },
     });
     const queued = invoking(withRetry(work, { concurrencyMax: 8, limitName: 'queue' }));
-    return { queued, single, nested: invoking(invoking(work)), retried: invoking(retried), chain, lamp };
+    const act = async ({ context }: { context: Job }): Promise<void> => {
+      await new Promise<void>((resolve) => clock.after(context.ms, resolve));
+      this.finishedActions.add(context.name);
+    };
+    const acting = (type: 'atomic' | 'final'): AnyStateMachine =>
+      createMachine({
+        context: ({ input }) => input as Job,
+        initial: 'acting',
+        states: { acting: { type, entry: act } },
+      });
+    return {
+      queued,
+      single,
+      nested: invoking(invoking(work)),
+      retried: invoking(retried),
+      chain,
+      lamp,
+      acting: acting('atomic'),
+      actingAtEnd: acting('final'),
+    };
   }
 }
 

@@ -81,6 +81,21 @@ for (const [title, layout, nodes] of CLOSES)
         expect(repeatedJobs(world)).to.deep.equal([]);
       });
 
+    for (const machine of ['acting', 'actingAtEnd'])
+      it(`waits for the async actions of the machine ${machine}, and no longer`, async () => {
+        await using world = await ClosingWorld.open(layout);
+        const ids = await world.start(machine, { ms: 900 });
+        expect(await world.close(nodes)).to.be.within(700, 1000);
+        await world.advance(100);
+        expect([...world.finishedActions]).to.have.members(ids);
+      });
+
+    it('gives up on an async action after half of the grace period', async () => {
+      await using world = await ClosingWorld.open(layout);
+      await world.start('acting', { ms: NEVER_MS });
+      expect(await world.close(nodes)).to.be.closeTo(GRACE_MS / 2, 100);
+    });
+
     it('aborts an attempt after drainMs and half of the grace period', async () => {
       await using world = await ClosingWorld.open(layout);
       await world.start('retried', { ms: NEVER_MS });
