@@ -1,9 +1,10 @@
 import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
-import type { SynodError } from '../../../../actors/support/errors.ts';
+import { RecordTooLargeError, type SynodError } from '../../../../actors/support/errors.ts';
 import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
 import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user-data.ts';
 import { isDataLoss } from '../../logic/errors.ts';
 import { RELEASE } from '../../logic/steps/definition.ts';
+import { FunctionTooLargeError } from '../../logic/steps/errors.ts';
 import type { Change, HostedDriver, Space, StepsHost } from '../../logic/steps/host.ts';
 import { HEADROOM_BYTES } from '../../logic/steps/room.ts';
 import { keyAddressOf, withoutKeyAddress } from '../../logic/steps/work/event-keys.ts';
@@ -167,6 +168,8 @@ export class InstanceFunctions implements StepsHost {
     } catch (error) {
       // Such a value is part of the context. Saving that fails the actor, where no `onError` can handle it.
       if (subject === undefined && isDataLoss(error)) return value;
+      if (isResult && error instanceof RecordTooLargeError)
+        throw new FunctionTooLargeError(`${subject} was not stored`);
       throw error;
     }
   }

@@ -101,7 +101,7 @@ describe('the result of a step', () => {
     ['a function', 'a service', () => ({ run() {} }), 'services.charge was called'],
     ['a stream', 'a service', () => new ReadableStream(), 'services.charge was called'],
     ['16 MiB', 'a service', () => Buffer.alloc(16 << 20), 'more than 15 MiB'],
-    ['16 MiB', 'the step', () => Buffer.alloc(16 << 20), 'bytes'],
+    ['16 MiB', 'the step', () => Buffer.alloc(16 << 20), 'Store large data elsewhere'],
     ['a getter that throws', 'a service', () => UNREADABLE, 'unreadable'],
     ['a getter that throws', 'the step', () => UNREADABLE, "the result of step 'charge'"],
   ] as const)
