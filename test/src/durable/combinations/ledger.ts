@@ -69,6 +69,8 @@ export class Ledger {
   readonly violations = new Set<string>();
   readonly runs = new Map<string, { readonly machine: Machine; readonly call?: Call }>();
   readonly returnedRuns = new Set<string>();
+  /** The runs that fail for a result that cannot be stored. A retry repeats their attempts with the same numbers. */
+  readonly unstorableRuns = new Set<string>();
   /** The runs that have made a call after a failure. */
   readonly reacted = new Set<string>();
   /** The runs that the operator has tried to cancel or delete, and those that it has retried by their ids. */
@@ -165,7 +167,8 @@ export class Ledger {
 
   #checkAttempt(call: Call, { idempotencyKey: key, attempt: number }: StepContext, attempt: Attempt): void {
     const earlier = this.attempts.begin(`${key} ${number}`, attempt);
-    this.check(earlier?.isHit !== false, 'only a fault repeats an attempt', call.name);
+    const mayRepeat = earlier?.isHit !== false || this.unstorableRuns.has(call.run);
+    this.check(mayRepeat, 'only a fault repeats an attempt', call.name);
     this.tally.add(earlier === undefined ? 'an attempt' : 'a repetition after a fault');
     if (call.isCancellable && this.facts.compensated.has(call.run))
       this.check(this.retried.has(call.run), 'a callee does no work after its fallback', call.name);

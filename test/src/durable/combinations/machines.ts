@@ -225,7 +225,9 @@ class Interpreter {
       throw new Error(FAULT);
     }
     facts.returned.add(call.name);
-    return isBroken && fault === 'unstorable' ? UNSTORABLE : true;
+    if (!isBroken || fault !== 'unstorable') return true;
+    this.#ledger.unstorableRuns.add(call.run);
+    return UNSTORABLE;
   }
 }
 
