@@ -70,8 +70,8 @@ export interface RetentionSettings {
    * actors, and stays in effect if you omit it later. A new system keeps keys for 24 hours.
    *
    * The clock of the host that stores the actor measures this period. The period starts again if, at its end, a
-   * caller waits for the reply, or the event waits in the mailbox or for a retry. It also starts again when an event
-   * leaves the mailbox after more than a tenth of the period.
+   * request has no reply yet, or the event waits in the mailbox, in a durable function or for a retry. It also starts
+   * again when the reply arrives, or the event leaves the mailbox, after more than a tenth of the period.
    */
   readonly keysMs: number;
   /** Replaces `doneMs` or `failedMs` for the machines with these export names. */

@@ -22,6 +22,8 @@ export interface KeyRecord extends Pick<KeyedOperation, 'machine' | 'id' | 'dige
   readonly isFree?: true | undefined;
   /** Set if the event has waited long in the mailbox, or has made the actor fail. */
   readonly isDelayed?: true | undefined;
+  /** Set if a function may not have received the event yet. It is cleared at the end of a period. */
+  readonly isUnreceived?: true | undefined;
 }
 
 export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
@@ -35,6 +37,7 @@ export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
   placement: PLAIN,
   isFree: PLAIN,
   isDelayed: PLAIN,
+  isUnreceived: PLAIN,
 });
 
 /** Returns the number whose remainder selects the shard of a key, however many shards there are. */
@@ -75,6 +78,11 @@ export function mayAwaitRetry({ isDelayed, isFree, reply }: KeyRecord): boolean 
   return !isFree && (isDelayed === true || reply?.kind === 'failed');
 }
 
+/** Returns whether the event of a key may still wait inside a function. */
+export function mayBeUnreceived({ isUnreceived, isFree }: KeyRecord): boolean {
+  return !isFree && isUnreceived === true;
+}
+
 export function keyTimeKey(hash: string, sinceMs: number): JournalKey {
   return [TABLES.keyTime, sinceMs, hash];
 }
@@ -82,6 +90,9 @@ export function keyTimeKey(hash: string, sinceMs: number): JournalKey {
 export function keyWrites(hash: string, record: KeyRecord): JournalWrite[] {
   return [
     put([TABLES.key, hash], record, KEY_RECORD),
-    put(keyTimeKey(hash, record.sinceMs), isPending(record) || mayAwaitRetry(record)),
+    put(
+      keyTimeKey(hash, record.sinceMs),
+      isPending(record) || mayAwaitRetry(record) || mayBeUnreceived(record),
+    ),
   ];
 }

@@ -61,7 +61,7 @@ export const TABLES = {
   reply: 'reply',
   /** `[hash]`: the `KeyRecord` of an idempotency key. */
   key: 'key',
-  /** `[sinceMs, hash]`: whether the outcome of that key is still unknown, or may depend on a retry. */
+  /** `[sinceMs, hash]`: whether the outcome of that key is still unknown, or its event may still wait. */
   keyTime: 'keyTime',
   /** `[node, number]`: an unacknowledged operation for another shard. */
   forward: 'forward',

@@ -9,7 +9,7 @@ import { DeferredStepError } from '../../logic/steps/errors.ts';
 import { type ActorKey, type ChildPath, machineOf, namesOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
-import { freeingOf } from '../../messages/operations/event.ts';
+import { freeingOf, keepingOf } from '../../messages/operations/event.ts';
 import type { CallerLink } from '../caller/caller-link.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { AttemptStarts } from '../instance/attempt-starts.ts';
@@ -197,6 +197,10 @@ export class InstanceServices {
 
   keyAddressOf(event: EventObject): string | undefined {
     return event === this.keyed?.event ? this.keyed.address : undefined;
+  }
+
+  keepKey(address: string): void {
+    this.outbox.addSent({ kind: 'sent', operation: keepingOf({ ...namesOf(this.key), path: [address] }) });
   }
 
   freeKey(address: string | undefined): void {

@@ -35,6 +35,7 @@ export interface InstanceFunctionsOptions
       | 'warnOnce'
       | 'failMacrostep'
       | 'keyAddressOf'
+      | 'keepKey'
       | 'freeKey'
       | 'failForResult'
     >
@@ -207,6 +208,10 @@ export class InstanceFunctions implements StepsHost {
   keyAddressOf(event: EventObject): string | undefined {
     // A statechart that forwards an event to a function has processed that event.
     return this.root && this.#options.keyAddressOf?.(event);
+  }
+
+  keepKey(address: string): void {
+    this.#options.keepKey?.(address);
   }
 
   freeKey(address: string | undefined): void {

@@ -37,6 +37,8 @@ export class DriverInputs {
   #cause: 'load' | 'result' | 'event' | 'failure' = 'load';
   /** The event of the current input, as it is kept. */
   #arrived: EventObject | undefined;
+  /** The address of that event's idempotency key, until the function has had a chance to receive the event. */
+  #arrivedKey: string | undefined;
   /** Set if the function is about to receive an event of an earlier input. */
   #early: EarlyEvent | undefined;
   readonly #host: StepsHost;
@@ -92,7 +94,8 @@ export class DriverInputs {
       else this.#end(key, this.#resultAtTimer(key));
     } else {
       this.#cause = event.type === CANCEL ? 'result' : 'event';
-      this.#events.add(withKeyAddress(event, this.#host.keyAddressOf(event)));
+      this.#arrivedKey = this.#host.keyAddressOf(event);
+      this.#events.add(withKeyAddress(event, this.#arrivedKey));
       this.#arrived = this.#events.list.at(-1);
     }
   }
@@ -142,6 +145,14 @@ export class DriverInputs {
       yield* this.#progress.continue(isLoading, early);
       if (early !== undefined && this.#log.thrownEvent !== undefined) this.#noteThrownEvent();
     } while (this.#passNext());
+    this.#keepKeyIfUnreceived();
+  }
+
+  #keepKeyIfUnreceived(): void {
+    const address = this.#arrivedKey;
+    this.#arrivedKey = undefined;
+    if (address === undefined) return;
+    if (this.#events.list.includes(this.#arrived!)) this.#host.keepKey(address);
   }
 
   /** A rollback would blame the current event, or undo a retry, although an earlier event has made the function throw. */

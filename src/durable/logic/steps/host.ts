@@ -87,6 +87,8 @@ export interface StepsHost {
   failMacrostep(error: Error): void;
   /** Returns the address of the idempotency key with which a caller has sent the current event to the actor itself. */
   keyAddressOf(event: EventObject): string | undefined;
+  /** Prevents the idempotency key at an address from expiring while the function has unreceived events. */
+  keepKey(address: string): void;
   /** Lets the idempotency key at an address deliver an event again. */
   freeKey(address: string | undefined): void;
   /**

@@ -34,6 +34,7 @@ export const PLAIN_HOST: StepsHost = {
   deadLetter: ignore,
   failMacrostep: ignore,
   keyAddressOf: () => undefined,
+  keepKey: ignore,
   freeKey: ignore,
   beginAdapting: () => true,
   refuse: () => false,

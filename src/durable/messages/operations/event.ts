@@ -96,6 +96,17 @@ export function isRenewal({ path }: EventOperation | EndOperation): boolean {
   return path[1] === RENEW;
 }
 
+const KEEP = 'keep';
+
+/** Returns the operation that keeps the idempotency key of a `keyPath` while its function has unreceived events. */
+export function keepingOf({ machine, id, path }: Watcher): EventOperation {
+  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, KEEP] };
+}
+
+export function isKeeping({ path }: EventOperation | EndOperation): boolean {
+  return path[1] === KEEP;
+}
+
 const FREE = 'free';
 
 /** Returns the operation that lets the idempotency key of a `keyPath` deliver an event again. */

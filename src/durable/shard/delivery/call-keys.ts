@@ -1,5 +1,11 @@
 import type { Queue } from '../../../../machines/shared/queue.ts';
-import { erasedKey, isPending, type KeyRecord, mayAwaitRetry } from '../../data/key-record.ts';
+import {
+  erasedKey,
+  isPending,
+  type KeyRecord,
+  mayAwaitRetry,
+  mayBeUnreceived,
+} from '../../data/key-record.ts';
 import {
   type ActorKey,
   type ActorPredicate,
@@ -15,6 +21,7 @@ import {
   type EndOperation,
   type EventOperation,
   isFreeing,
+  isKeeping,
   isRenewal,
   isReopening,
 } from '../../messages/operations/event.ts';
@@ -30,7 +37,7 @@ import { type KeyStore, type KeyTime, keyTimesIn } from '../storage/key-records.
 import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
 
 const KEYS_PER_PAGE = 512;
-/** An event that waits for this part of `keysMs` renews its key when it leaves the mailbox. Others save that write. */
+/** A wait in the mailbox or for a reply renews the key at its end, if it has taken this part of `keysMs`. */
 const DELAYED_SHARE = 0.1;
 
 interface CallKeysOptions extends SweeperOptions {
@@ -52,19 +59,19 @@ interface CallKeysOptions extends SweeperOptions {
  * callers, including the first, wait for the key. The outcome is therefore kept even if no caller is left.
  *
  * The failure of the actor is the only outcome that is not final, because a retry can still lead to a reply. An event
- * that becomes a dead letter frees its key for another call. A key does not expire while its event is in the mailbox, or
- * waits for a retry.
+ * that becomes a dead letter frees its key for another call. A key does not expire while its event waits in the mailbox, in a
+ * function or for a retry, or while its request has no reply.
  */
 export class CallKeys {
   readonly #options: CallKeysOptions;
   readonly #sweeper: Sweeper<KeyTime> | undefined;
 
   constructor(options: CallKeysOptions) {
-    const { queued, watchers, reads, clock, keysMs } = options;
+    const { queued, watchers, reads, keysMs } = options;
     this.#options = options;
     if (keysMs === Number.POSITIVE_INFINITY) return;
     queued.onDelete = (operation, acceptedMs) => {
-      if (clock.timeMs() - acceptedMs >= DELAYED_SHARE * keysMs) watchers.renewKey(operation);
+      if (this.#isLate(acceptedMs)) watchers.renewKey(operation);
     };
     this.#sweeper = new Sweeper<KeyTime>(options, {
       keptMs: keysMs,
@@ -130,9 +137,15 @@ export class CallKeys {
       if (!record.isFree && record.placement === undefined) this.#renew(hash, { ...record, isDelayed: true });
       return;
     }
+    if (isKeeping(operation)) {
+      if (record.placement === undefined)
+        keyRecords.set(hash, { ...record, isUnreceived: true }, record.sinceMs);
+      return;
+    }
     if (!isPending(record)) return;
     const reply = replyOf(detached(operation));
-    keyRecords.set(hash, { ...record, reply }, record.sinceMs);
+    if (this.#isLate(acceptedMs)) this.#renew(hash, { ...record, reply });
+    else keyRecords.set(hash, { ...record, reply }, record.sinceMs);
     this.#endWait(hash, record, reply);
   }
 
@@ -178,6 +191,8 @@ export class CallKeys {
     const record = keyRecords.get(hash);
     if (record === undefined || record.sinceMs + keysMs > clock.timeMs()) return record;
     if (this.#isInUse(hash, record)) return this.#renew(hash, record);
+    // The function may have received the event just now, so the key lasts for one more period.
+    if (mayBeUnreceived(record)) return this.#renew(hash, { ...record, isUnreceived: undefined });
     keyRecords.set(hash, null, record.sinceMs);
     if (isPending(record)) this.#endWait(hash, record, { kind: 'keyExpired' });
     return undefined;
@@ -186,7 +201,17 @@ export class CallKeys {
   #isInUse(hash: string, record: KeyRecord): boolean {
     const { queued, directory, replies } = this.#options;
     if (queued.has(hash) || replies.isAwaited(uniqueName(responderOf(hash)))) return true;
-    return mayAwaitRetry(record) && directory.recordOf(keyOf(record))?.error !== undefined;
+    if (isPending(record) && directory.has(keyOf(record))) return true;
+    if (!dependsOnActor(record)) return false;
+    const actor = directory.recordOf(keyOf(record));
+    if (actor?.error !== undefined) return true;
+    // Any event counts, because only the snapshot shows which ones are unreceived.
+    return mayBeUnreceived(record) && (actor?.capacity?.unreceived ?? 0) > 0;
+  }
+
+  #isLate(acceptedMs: number): boolean {
+    const { clock, keysMs } = this.#options;
+    return clock.timeMs() - acceptedMs >= DELAYED_SHARE * keysMs;
   }
 
   #needsRecord({ hash, needsRecord }: KeyTime): boolean {
@@ -197,7 +222,9 @@ export class CallKeys {
   #probeSweep(time: KeyTime): void {
     const { keyRecords, directory } = this.#options;
     const record = this.#needsRecord(time) ? keyRecords.get(time.hash) : undefined;
-    if (record !== undefined && mayAwaitRetry(record)) directory.probe(keyOf(record));
+    if (record === undefined) return;
+    if (dependsOnActor(record)) directory.probe(keyOf(record));
+    else if (isPending(record)) directory.has(keyOf(record));
   }
 
   #sweep(time: KeyTime): void {
@@ -236,6 +263,11 @@ export function eventOf({ machine, id, data, awaits, trace, isUnchecked }: Keyed
   const kind = awaits === 'acceptance' ? 'send' : 'ask';
   const event = { kind, machine, id, data, path: [], ...(isUnchecked && { isUnchecked }) } as const;
   return withTrace<EventOperation>(awaits === 'response' ? { ...event, wantsResponse: true } : event, trace);
+}
+
+/** Returns whether only the record of its actor shows if a key may expire. */
+function dependsOnActor(record: KeyRecord): boolean {
+  return mayAwaitRetry(record) || mayBeUnreceived(record);
 }
 
 function watcherOf(hash: string, { machine, id, acceptedMs }: KeyRecord): Watcher {

@@ -280,6 +280,31 @@ describe('the events that have arrived while a function was busy', () => {
     expect((await actor.describe()).context).not.to.have.property('thrownEvent');
   });
 
+  it('keep their keys beyond keysMs while the function is failed, and for a period afterwards', async () => {
+    const retention = { keysMs: 100_000 };
+    const { system, actor, world, send, seen } = await busy(['first', 'bad', 'behind'], { retention });
+    await system.advance(290_000);
+    world.isBroken = false;
+    await actor.retry();
+    await system.advance(90_000);
+    await send('first', 'bad', 'behind');
+    expect(await seen()).to.deep.equal(['first', 'bad', 'behind', 'first']);
+    await system.advance(100_000);
+    await send('bad', 'behind');
+    expect((await seen()).slice(4)).to.deep.equal(['bad', 'behind']);
+  });
+
+  it('keep the key of the last event beyond keysMs if that has made the function throw', async () => {
+    const { system, actor, world, send, seen } = await busy(['first', 'bad'], {
+      retention: { keysMs: 5000 },
+    });
+    await system.advance(60_000);
+    world.isBroken = false;
+    await actor.retry();
+    await send('bad');
+    expect(await seen()).to.deep.equal(['first', 'bad']);
+  });
+
   it('are skipped one at a time if several make the function throw', async () => {
     const { system, actor, seen } = await busy(['first', 'bad 1', 'bad 2', 'behind']);
     for (const name of ['bad 1', 'bad 2']) {

@@ -93,4 +93,4 @@ export const codecs = {
 
 export { chat } from '../streams/machines.ts';
 export { bank, customer, household, starter } from './addressing-machines.ts';
-export { alarm, desk, echo, mailing, worker } from './shard/growth-machines.ts';
+export { alarm, clerk, desk, echo, mailing, worker } from './shard/growth-machines.ts';

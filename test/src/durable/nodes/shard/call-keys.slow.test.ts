@@ -197,19 +197,15 @@ describe('calls with an idempotency key', () => {
         expect(codes).to.deep.equal([...rejections.map((code) => `SYNOD_${code}`), 1]);
       });
 
-      it('expire after keysMs, leave no records, and ignore a reply to the expired call', async () => {
+      it('expire after keysMs, and leave no records', async () => {
         await using test = await withDesk(journal());
-        const { world, desk, request, records } = test;
-        await request('wait', 'wait', 100);
+        const { world, request, records } = test;
         await request('count', 'count');
         await world.pass(KEYS_MS - 1000);
         expect(await request('count', 'count')).to.equal(1);
         await world.pass(2000);
         expect(records()).to.deep.equal([0, 0, 0]);
         expect(await request('count', 'count')).to.equal(2);
-        const second = request('wait', 'wait');
-        void desk.send({ type: 'release' });
-        expect(await second).to.equal(1);
       });
 
       /** Passes almost three periods, so that a key which the sweeps have renewed is about to expire. */
@@ -256,6 +252,46 @@ describe('calls with an idempotency key', () => {
           const { context } = await world.until(desk.ask({ type: 'release' }));
           expect(context.waiting.map(({ type }) => type)).to.deep.equal(['wait', 'flaky']);
           await world.pass(KEYS_MS + 1000);
+          expect(records()).to.deep.equal([0, 0, 0]);
+        });
+
+      it('do not expire while their request has no reply, or soon afterwards', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request, records } = test;
+        await request('wait', 'wait', 100);
+        await passPeriods(world);
+        expect(await request('wait', 'wait', 100)).to.equal('SYNOD_TIMEOUT');
+        const { context } = await world.until(desk.ask({ type: 'release' }));
+        expect(context.waiting).to.have.length(1);
+        await world.pass(KEYS_MS / 2);
+        expect(await request('wait', 'wait', 100)).to.equal(0);
+        await world.pass(KEYS_MS);
+        expect(records()).to.deep.equal([0, 0, 0]);
+      });
+
+      it('expire once the actor that has not replied is deleted', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request, records } = test;
+        await request('wait', 'wait', 100);
+        await passPeriods(world);
+        await world.until(desk.delete());
+        await world.pass(KEYS_MS + 1000);
+        expect(records()).to.deep.equal([0, 0, 0]);
+      });
+
+      for (const end of ['receives it', 'ends', 'is deleted'] as const)
+        it(`do not expire while their event waits in a function, but after the function ${end}`, async () => {
+          await using test = await withDesk({ ...journal(), onDeadLetter() {} });
+          const { world, records } = test;
+          const clerk = await world.until(world.system.start('clerk', { id: 'a' }));
+          const send = () => world.until(clerk.send({ type: 'count' }, keyed('sent')));
+          await send();
+          await passPeriods(world);
+          await send();
+          expect((await world.until(clerk.getSnapshot())).context.events).to.have.length(1);
+          if (end === 'is deleted') await world.until(clerk.delete());
+          else await world.until(clerk.send({ type: end === 'ends' ? 'close' : 'release' }));
+          await world.pass(2 * KEYS_MS);
           expect(records()).to.deep.equal([0, 0, 0]);
         });
 

@@ -1,5 +1,6 @@
 import { assign, createMachine, fromCallback } from 'xstate';
 import { actorOf, startActor } from '../../../../../src/durable/logic/addressing.ts';
+import { fromSteps } from '../../../../../src/durable/logic/index.ts';
 import { reply, replyWithError } from '../../../../../src/durable/logic/responses.ts';
 
 /** A desk throws on `flaky` while this global property is true. A host may load a second copy of this module. */
@@ -95,4 +96,13 @@ export const echo = createMachine({
 export const alarm = createMachine({
   initial: 'set',
   states: { set: { after: { 5000: 'rung' } }, rung: { type: 'final' } },
+});
+
+/** Receives a `count` only after a `release`. */
+export const clerk = fromSteps(async ({ receive }) => {
+  for (;;) {
+    const { type } = await receive('order', { type: ['release', 'close'] });
+    if (type === 'close') return;
+    await receive('count', { type: 'count' });
+  }
 });
