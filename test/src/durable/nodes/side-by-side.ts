@@ -264,7 +264,7 @@ export function one<Value>(values: readonly Value[], random: Random): Value {
   return values[random.integer(0, values.length - 1)]!;
 }
 
-const GENERATED = /^x:\d+(\.\w+)*$/;
+const GENERATED = /^x:\d+([.-]\w+)*$/;
 
 /**
  * Converts a snapshot to comparable plain data. Children are replaced by their states, and generated ids are

@@ -53,7 +53,7 @@ type Action = (args: Args, enqueue: Enqueue) => void;
 
 /** Replaces the ids that XState generates, which differ between any two runs. */
 export function withoutGeneratedIds(text: string): string {
-  return text.replace(/x:\d+(\.\w*)*/g, 'x');
+  return text.replace(/x:\d+([.-]\w*)*/g, 'x');
 }
 
 /** Describes what the parent of an actor can see of it. */
