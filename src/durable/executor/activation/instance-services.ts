@@ -9,7 +9,7 @@ import { DeferredStepError } from '../../logic/steps/errors.ts';
 import { type ActorKey, type ChildPath, machineOf, namesOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
-import { freeingOf, keepingOf } from '../../messages/operations/event.ts';
+import { keyChangeOf } from '../../messages/operations/event.ts';
 import type { CallerLink } from '../caller/caller-link.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { AttemptStarts } from '../instance/attempt-starts.ts';
@@ -200,12 +200,18 @@ export class InstanceServices {
   }
 
   keepKey(address: string): void {
-    this.outbox.addSent({ kind: 'sent', operation: keepingOf({ ...namesOf(this.key), path: [address] }) });
+    this.outbox.addSent({
+      kind: 'sent',
+      operation: keyChangeOf('keep', { ...namesOf(this.key), path: [address] }),
+    });
   }
 
   freeKey(address: string | undefined): void {
     if (address === undefined) return;
-    this.outbox.addSent({ kind: 'sent', operation: freeingOf({ ...namesOf(this.key), path: [address] }) });
+    this.outbox.addSent({
+      kind: 'sent',
+      operation: keyChangeOf('free', { ...namesOf(this.key), path: [address] }),
+    });
   }
 
   logged(values: readonly unknown[]): void {

@@ -74,46 +74,20 @@ export const END: Definition<EndOperation, 'machine'> = {
   role: 'machine',
 };
 
-const REOPEN = 'reopen';
+/**
+ * A change to the idempotency key of a `keyPath`. Stored operations contain these names.
+ *
+ * - `reopen`: withdraws the failure that was reported to the key.
+ * - `renew`: restarts the retention of the key, whose event was delayed.
+ * - `keep`: keeps the key while its function has unreceived events.
+ * - `free`: lets the key deliver an event again.
+ */
+export type KeyChange = 'reopen' | 'renew' | 'keep' | 'free';
 
-/** Returns the operation that withdraws the failure which was reported to a `keyPath`. */
-export function reopeningOf({ machine, id, path }: Watcher): EventOperation {
-  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, REOPEN] };
+export function keyChangeOf(change: KeyChange, { machine, id, path }: Watcher): EventOperation {
+  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, change] };
 }
 
-export function isReopening({ path }: EventOperation | EndOperation): boolean {
-  return path[1] === REOPEN;
-}
-
-const RENEW = 'renew';
-
-/** Returns the operation that restarts the retention of the idempotency key of a `keyPath`, whose event was delayed. */
-export function renewalOf({ machine, id, path }: Watcher): EventOperation {
-  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, RENEW] };
-}
-
-export function isRenewal({ path }: EventOperation | EndOperation): boolean {
-  return path[1] === RENEW;
-}
-
-const KEEP = 'keep';
-
-/** Returns the operation that keeps the idempotency key of a `keyPath` while its function has unreceived events. */
-export function keepingOf({ machine, id, path }: Watcher): EventOperation {
-  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, KEEP] };
-}
-
-export function isKeeping({ path }: EventOperation | EndOperation): boolean {
-  return path[1] === KEEP;
-}
-
-const FREE = 'free';
-
-/** Returns the operation that lets the idempotency key of a `keyPath` deliver an event again. */
-export function freeingOf({ machine, id, path }: Watcher): EventOperation {
-  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, FREE] };
-}
-
-export function isFreeing({ path }: EventOperation | EndOperation): boolean {
-  return path[1] === FREE;
+export function isKeyChange(change: KeyChange, { path }: EventOperation | EndOperation): boolean {
+  return path[1] === change;
 }

@@ -17,14 +17,7 @@ import {
   type Watcher,
 } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
-import {
-  type EndOperation,
-  type EventOperation,
-  isFreeing,
-  isKeeping,
-  isRenewal,
-  isReopening,
-} from '../../messages/operations/event.ts';
+import { type EndOperation, type EventOperation, isKeyChange } from '../../messages/operations/event.ts';
 import type { KeyedOperation } from '../../messages/operations/keyed.ts';
 import { detached, type Operation, withTrace } from '../../messages/operations.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
@@ -124,20 +117,20 @@ export class CallKeys {
   settle({ hash, acceptedMs }: KeyAddress, operation: EventOperation | EndOperation): void {
     const { keyRecords } = this.#options;
     const record = keyRecords.get(hash);
-    if (isReopening(operation)) {
+    if (isKeyChange('reopen', operation)) {
       this.#reopen({ hash, acceptedMs }, record, operation);
       return;
     }
     if (record?.acceptedMs !== acceptedMs) return;
-    if (isFreeing(operation)) {
+    if (isKeyChange('free', operation)) {
       keyRecords.set(hash, { ...record, isFree: true }, record.sinceMs);
       return;
     }
-    if (isRenewal(operation)) {
+    if (isKeyChange('renew', operation)) {
       if (!record.isFree && record.placement === undefined) this.#renew(hash, { ...record, isDelayed: true });
       return;
     }
-    if (isKeeping(operation)) {
+    if (isKeyChange('keep', operation)) {
       if (record.placement === undefined)
         keyRecords.set(hash, { ...record, isUnreceived: true }, record.sinceMs);
       return;

@@ -14,13 +14,7 @@ import {
   namesOf,
   type Watcher,
 } from '../../messages/addresses.ts';
-import {
-  type EndOperation,
-  freeingOf,
-  type NoResponse,
-  renewalOf,
-  reopeningOf,
-} from '../../messages/operations/event.ts';
+import { type EndOperation, keyChangeOf, type NoResponse } from '../../messages/operations/event.ts';
 import {
   detached,
   eventKeyPathOf,
@@ -88,7 +82,7 @@ export class Watchers {
   /** Frees the idempotency key, if any, of an event that will not be processed. */
   freeKey(operation: Operation): void {
     const path = eventKeyPathOf(operation);
-    if (path !== undefined) this.#outgoing.push(freeingOf({ ...namesOf(keyOf(operation)), path }));
+    if (path !== undefined) this.#outgoing.push(keyChangeOf('free', { ...namesOf(keyOf(operation)), path }));
   }
 
   /** Like {@link freeKey}, for an event that made its machine throw. The key of a request keeps that error. */
@@ -99,7 +93,7 @@ export class Watchers {
   /** Restarts the retention of an event's idempotency key, if it has one. The key then lasts while the actor is failed. */
   renewKey(operation: Operation): void {
     const path = eventKeyPathOf(operation);
-    if (path !== undefined) this.#outgoing.push(renewalOf({ ...namesOf(keyOf(operation)), path }));
+    if (path !== undefined) this.#outgoing.push(keyChangeOf('renew', { ...namesOf(keyOf(operation)), path }));
   }
 
   /** Rejects the callers that wait for the key of a kept event, if there are any. A retry reopens the key. */
@@ -134,11 +128,11 @@ export class Watchers {
    */
   reopenKeys(actor: ManagedActor, operations: readonly Operation[]): void {
     for (const path of operations.map(keyPathOf))
-      if (path !== undefined) this.#outgoing.push(reopeningOf({ ...namesOf(actor.key), path }));
+      if (path !== undefined) this.#outgoing.push(keyChangeOf('reopen', { ...namesOf(actor.key), path }));
     for (const watcher of actor.takeWatchers()) {
       const isKey = isKeyPath(watcher.path);
       actor.record!.watchers.push(isKey ? { ...namesOf(actor.key), path: watcher.path } : watcher);
-      if (isKey) this.#outgoing.push(reopeningOf(watcher));
+      if (isKey) this.#outgoing.push(keyChangeOf('reopen', watcher));
     }
   }
 
