@@ -206,7 +206,7 @@ function relay({ context, event }: Arguments): Effect[] {
   if (event.to.includes(server)) effects.push(send(replicaOf(server), event.message));
   const destinations = event.to.filter((other) => other !== server);
   if (event.hops <= 0 || destinations.length === 0) return effects;
-  // The receivers cannot tell the source that it has made these writes, so this server must be able to.
+  // If the source is rolled back, only this server has heard from it directly, so that fact must be on disk first.
   const isWitnessed = context.isWitness && event.message.type === 'entries';
   if (isWitnessed) effects.push(persist(NO_CHANGE));
   return [

@@ -3,7 +3,7 @@ import { Violation } from '../../../tools/simulation/violation.ts';
 
 type Routes = Pick<EventualStatus, 'server' | 'reachable' | 'nextHops'>;
 
-/** While the news of a changed link spreads, servers route by different maps, so a route may loop for this long. */
+/** Until all servers know that a link has changed, they route by different maps, so a route may loop for this long. */
 const SPREADING_MS = 500;
 
 /** Checks that the next hops lead from each server to every other server without a loop. */

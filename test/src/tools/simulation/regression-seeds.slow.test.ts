@@ -20,7 +20,7 @@ const REGRESSIONS: readonly (readonly [protocol: SimulatedProtocolName, seed: nu
   ['raft', 700402, 'the idle check began before the nodes had noticed the last cut links'],
   ['raft', 700215, 'a simulated store write had so many parts that a repair seemed to hang'],
   ['eventual', 700468, 'a short timeout dropped a neighbour whose hello was slightly late'],
-  ['eventual', 275, 'a route was checked while the news of a mended link was still spreading'],
+  ['eventual', 275, 'a route was checked before all servers knew that a link was up again'],
   ['paxos-commit', 700077, 'a new client never left a first node that was down'],
   ['paxos-commit', 800901, 'the surveys of a deposed leader kept its successor from handing over'],
   ['paxos-commit', 800512, 'the check of a bare majority wrote a key that a group had locked'],
