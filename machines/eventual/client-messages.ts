@@ -85,6 +85,8 @@ export interface ReadResults extends ReadBasis {
   readonly values: readonly unknown[];
   /** The concurrent puts of each key, beginning with that of its value. */
   readonly puts: readonly (readonly DotPair[])[];
+  /** The part of `floor` that may be the reason for the results of keys that have a value. */
+  readonly contested: VectorClock;
   readonly session: Session;
 }
 /**

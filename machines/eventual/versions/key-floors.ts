@@ -29,10 +29,15 @@ interface KeyFloor {
  * may have superseded.
  */
 export class KeyFloors {
+  readonly #floorsMin: number;
   #recent = new Map<string, KeyFloor>();
   #older = new Map<string, KeyFloor>();
   /** The keys that have left both maps. Each of them depends on the bases of all. */
   #oldest: { readonly keys: KeyFilter; bases: readonly ReadBasis[] } | undefined;
+
+  constructor(floorsMin: number = KEY_FLOORS_MIN) {
+    this.#floorsMin = floorsMin;
+  }
 
   /**
    * Records a read, unless its value may have been deleted before an earlier read. Returns whether the session may see it.
@@ -56,7 +61,7 @@ export class KeyFloors {
   #remember(key: string, floor: KeyFloor): void {
     this.#older.delete(key);
     this.#recent.set(key, floor);
-    if (this.#recent.size < KEY_FLOORS_MIN) return;
+    if (this.#recent.size < this.#floorsMin) return;
     for (const [oldKey, { bases }] of this.#older) {
       this.#oldest ??= { keys: new KeyFilter(), bases: [] };
       this.#oldest.keys.add(oldKey);

@@ -317,11 +317,11 @@ export class StoreSession implements GatewayUser, Sender {
 
   /** Handles a read response, which may cover only the first keys. Requests the remaining keys again. */
   #noteValues(response: Values, reads: readonly ReadStep[], server: string): void {
-    const { values, puts, session } = response;
+    const { values, puts, session, applied, floor, contested } = response;
     this.#pendingRead = undefined;
     const refused = reads.slice(0, values.length).filter(({ key }, index) => {
       const dots = puts[index]!.map(([origin, counter]) => ({ origin, counter }));
-      return !this.#floors.accept(key, dots, response);
+      return !this.#floors.accept(key, dots, { applied, floor: dots.length === 0 ? floor : contested });
     });
     for (const { call } of refused) call.reject(new DependencyError('a get', server));
     // The response's session also covers the refused values, so the other keys are then read again.

@@ -81,8 +81,12 @@ export class SessionPast {
     this.deleted(key);
   }
 
+  /** Returns the deletes that supersede a put, directly or through other writes. */
   #deletesOf(put: Write): Write[] {
-    return this.#history.ofKey(put.key).filter((write) => write.isTombstone && follows(write, put));
+    const successors = new Set([put]);
+    for (const known of successors)
+      for (const write of this.#history.ofKey(put.key)) if (follows(write, known)) successors.add(write);
+    return [...successors].filter(({ isTombstone }) => isTombstone);
   }
 
   #see(write: Write): void {

@@ -196,6 +196,7 @@ describe('the eventual replica, serving clients', () => {
       puts: [[[1, 1]], []],
       applied: [1, 1],
       floor: [],
+      contested: [],
       session: { order: [1, 1], past: [[1, 1, 1]] },
     });
     expect(read([[1, 1, 2]], 'none')).to.deep.equal({ type: 'behind', id: 7 });

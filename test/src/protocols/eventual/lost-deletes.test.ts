@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { KEY_FLOORS_MIN, KeyFloors } from '../../../../machines/eventual/versions/key-floors.ts';
 import { createSimulatedCluster } from '../../../../src/simulation.ts';
 import { codeOf } from '../../../errors.ts';
+import fc from '../../../fast-check.ts';
 
 const LIMIT_MS = 60_000;
 
@@ -99,7 +100,7 @@ describe('a session that has found a key absent after its server removed a tombs
   it('is refused only the deleted value after it has read more keys than it has separate floors for', async () => {
     await using system = await withUnsharedDelete();
     const { reader, run } = system;
-    await run(reader.get('deleted'));
+    await run(Promise.all([reader.get('deleted'), reader.get('kept')]));
     await run(
       Promise.all(Array.from({ length: 3 * KEY_FLOORS_MIN }, (_, index) => reader.get(`absent ${index}`))),
     );
@@ -149,6 +150,34 @@ describe('KeyFloors', () => {
     const floors = new KeyFloors();
     floors.accept('key', [red!, blue!], withFloor);
     expect(floors.accept('key', [blue!], lackingFloor)).to.equal(true);
+  });
+
+  it('rejects every read that it would reject with a separate floor for each key', async () => {
+    const counter = fc.integer({ min: 1, max: 4 });
+    const read = fc.record({
+      key: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
+      puts: fc.uniqueArray(fc.record({ origin: fc.nat(1), counter }), {
+        selector: ({ origin }) => origin,
+      }),
+      counters: fc.tuple(counter, counter),
+      floorOrigin: fc.nat(1),
+    });
+    let rejections = 0;
+    await fc.assert(
+      fc.property(fc.array(read, { maxLength: 40, size: 'max' }), (reads) => {
+        const [bounded, exact] = [new KeyFloors(1), new KeyFloors()];
+        for (const { key, puts, counters, floorOrigin } of reads) {
+          const basis = {
+            applied: [0, counters[0], 1, counters[1]],
+            floor: [floorOrigin, counters[floorOrigin]!],
+          };
+          if (bounded.accept(key, puts, basis)) expect(exact.accept(key, puts, basis)).to.equal(true);
+          else rejections += 1;
+        }
+      }),
+      { numRuns: 200 },
+    );
+    expect(rejections).to.be.above(0);
   });
 
   it('rejects the put of each of 100,000 keys that were absent, and of almost no other key', () => {
