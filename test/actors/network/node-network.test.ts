@@ -10,6 +10,7 @@ import { freeAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { initialRecord, memberFileIn } from '../../../actors/network/identity/member-record.ts';
 import type { NodeNetwork } from '../../../actors/network/node-network.ts';
 import type { TransportSettings } from '../../../actors/network/transports/open-transport.ts';
+import { WIRE_VERSION } from '../../../actors/network/wire.ts';
 import { ROOT } from '../../files.ts';
 import { until } from '../../until.ts';
 import { type StationOptions, stationNetwork } from './station.ts';
@@ -203,20 +204,20 @@ describe('NodeNetwork', () => {
 
   it('refuses a later release by its wire version alone, and warns once', async () => {
     const one = await station('0');
+    const later = WIRE_VERSION + 1;
     const hello = pack({
       synod: 'hello',
-      versions: { min: 5, max: 5 },
+      versions: { min: later, max: later },
       from: '1',
       standing: 'of a new kind',
     });
-    const remedy =
-      'runs a release of Synod with wire version 5, which cannot run beside a release with wire version 4';
+    const remedy = `runs a release of Synod with wire version ${later}, which cannot run beside a release with wire version ${WIRE_VERSION}`;
     for (const _ of ['first attempt', 'second attempt']) {
       const socket = connect(Number(addresses['0']!.split(':')[1]), '127.0.0.1');
       socket.write(Buffer.concat([Buffer.of(0, 0, 0, hello.length), hello]));
       const answer = unpack(Buffer.concat(await socket.toArray()).subarray(4));
       expect(answer)
-        .to.include({ synod: 'refusal', version: 4 })
+        .to.include({ synod: 'refusal', version: WIRE_VERSION })
         .and.property('reason')
         .to.include(`node 1 ${remedy}`);
     }

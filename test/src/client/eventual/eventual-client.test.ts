@@ -119,6 +119,7 @@ const FIRST_OF_TWO_KEYS: ReadResults = {
   session: clockOf(1, 7),
   applied: [1, 7],
   floor: [],
+  contested: [],
 };
 
 describe('EventualClient', () => {
