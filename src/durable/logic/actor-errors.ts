@@ -70,6 +70,17 @@ export class ActorFailedError extends SynodError {
   }
 }
 
+/** Returns the error of the first actor in a chain of callers that have failed because their callees did. */
+export function firstFailureOf(thrown: unknown): unknown {
+  const wrappers = new Set<unknown>();
+  let cause = thrown;
+  while (Object(cause).code === 'SYNOD_ACTOR_FAILED' && 'cause' in Object(cause) && !wrappers.has(cause)) {
+    wrappers.add(cause);
+    cause = Object(cause).cause;
+  }
+  return cause;
+}
+
 /** The receiver of a request has no transition for the event in its current state, so it will never reply. */
 export class UnhandledRequestError extends SynodError {
   constructor(actor: string, isCancel = false) {

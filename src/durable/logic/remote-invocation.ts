@@ -7,6 +7,7 @@ import {
   ActorEndedError,
   ActorFailedError,
   CancelledError,
+  firstFailureOf,
   NoSuchActorError,
   UnhandledRequestError,
 } from './actor-errors.ts';
@@ -130,6 +131,7 @@ export function fromRequest(..._none: unknown[]): AnyActorLogic {
  *
  * The invocation rejects with `SYNOD_NO_SUCH_ACTOR` if the actor does not exist, with `SYNOD_ACTOR_ENDED` if it
  * is stopped, with `SYNOD_CANCELLED` if it is a function that was cancelled, and with `SYNOD_ACTOR_FAILED` if it fails permanently.
+ * If the actor has failed because it could not store a value, the waiting actor fails too, and `onError` does not run.
  *
  * @typeParam Target The actor's machine, or the type of its output.
  *
@@ -177,14 +179,10 @@ function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, E
       }
       if (event.type === CANCEL && rule === anything) return cancelCallee(self, state);
       if (event.type === DISOWN) release(self, state, false);
-      if (event.type !== RESPONSE && event.type !== 'xstate.stop') return state;
-      // An actor that has finished keeps no watchers.
-      const { kind, value } = event as Response;
-      if (kind !== 'done' && kind !== 'cancelled')
-        release(self, state, event.type === RESPONSE ? false : undefined);
-      if (event.type !== RESPONSE) return { status: 'stopped', output: undefined, error: undefined };
-      if (kind === success) return { status: 'done', output: value, error: undefined };
-      return { status: 'error', output: undefined, error: errorOf(event as Response, state.target!) };
+      if (event.type === RESPONSE) return settle(self, state, event as Response, success);
+      if (event.type !== 'xstate.stop') return state;
+      release(self, state, undefined);
+      return { status: 'stopped', output: undefined, error: undefined };
     },
     getPersistedSnapshot: (state) => state,
     restoreSnapshot: (state) => state,
@@ -235,6 +233,27 @@ function beginLocally(self: AnyActorRef, state: State, { to, event }: Input): St
   if (event !== undefined && actor.getSnapshot().status === 'active')
     actor.send({ ...event, [REPLY_TO]: { send } });
   return { ...state, target };
+}
+
+function settle(self: AnyActorRef, state: State, response: Response, success: 'reply' | 'done'): State {
+  const { kind, value } = response;
+  if (success === 'done' && !state.isCancelled && failsWaiter(self, response, state.target!)) return state;
+  // An actor that has finished keeps no watchers.
+  if (kind !== 'done' && kind !== 'cancelled') release(self, state, false);
+  if (kind === success) return { status: 'done', output: value, error: undefined };
+  return { status: 'error', output: undefined, error: errorOf(response, state.target!) };
+}
+
+/** The errors of a target that could not store a value. Its work may have succeeded, and none of its own handlers has run. */
+const UNSTORED_CODES: readonly unknown[] = ['SYNOD_DATA_LOSS', 'SYNOD_RECORD_TOO_LARGE'];
+
+/** Fails the waiting actor too in that case, because its fallback could repeat the work. Returns whether it does. */
+function failsWaiter(self: AnyActorRef, { kind, value }: Response, target: ActorKey): boolean {
+  const gate = gates.get(self.system);
+  if (gate === undefined || kind !== 'failed') return false;
+  if (!UNSTORED_CODES.includes(Object(firstFailureOf(value)).code)) return false;
+  gate.functions.failMacrostep(new ActorFailedError(describe(target), value));
+  return true;
 }
 
 function cancelCallee(self: AnyActorRef, state: State): State {

@@ -210,6 +210,7 @@ function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): T
       isDetached,
       idempotencyKey,
       keyDigest,
+      codeDigest,
       callee,
       kept,
       isHandled,

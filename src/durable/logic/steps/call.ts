@@ -16,6 +16,8 @@ export interface Call<Asked extends Request = Request> {
   /** The message as it was at the time of the call, and the async context for the code of a step. */
   readonly message: unknown;
   readonly context: CallContext | undefined;
+  /** See `StoredStep.codeDigest`. */
+  readonly codeDigest: number | undefined;
   readonly promise: CallPromise;
   settle(result: Result): void;
 }

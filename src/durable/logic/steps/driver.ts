@@ -21,6 +21,7 @@ import {
   CalleeGoneError,
   JobChangedError,
   StepsChangedError,
+  StepsShiftedError,
   UnrepeatableStepError,
 } from './errors.ts';
 import type { Environment } from './execution.ts';
@@ -43,6 +44,7 @@ import { StepWork } from './work/step-work.ts';
 
 const REFUSALS = [
   StepsChangedError,
+  StepsShiftedError,
   JobChangedError,
   BlockedCancellationError,
   UnrepeatableStepError,

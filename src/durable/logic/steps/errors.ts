@@ -4,6 +4,7 @@ import { describeFailure, describeThrown } from '../thrown.ts';
 import { describeCall, labelOf } from './definition.ts';
 import type { Entry } from './step-log.ts';
 import type { StepName } from './types.ts';
+import type { Shift } from './work/namesakes.ts';
 
 export class TooManyStepsError extends SynodError {
   constructor(stepsMax: number) {
@@ -68,7 +69,19 @@ export class StepsChangedError extends SynodError {
   }
 }
 
-/** The same for a job, which can neither insert nor skip a step. */
+/** A step would run again under another number, or get the result of another step. */
+export class StepsShiftedError extends SynodError {
+  constructor(name: string, { from, to }: Shift) {
+    super(
+      'SYNOD_STEPS_CHANGED',
+      `the function '${name}' has the code of the stored ${describeCall(from)} in the ${describeCall(to)}. ` +
+        'Steps with one name and id are told apart by their order, which has changed. Give an inserted step its own name or id. ' +
+        'To keep the old code for this run, raise the version and list the old function in `previous`',
+    );
+  }
+}
+
+/** Like {@link StepsChangedError}, for a job, which can neither insert nor skip a step. */
 export class JobChangedError extends SynodError {
   constructor(name: string, step: StepName, stored: readonly Entry[]) {
     const [first] = stored as [Entry];

@@ -14,6 +14,7 @@ import { keyOf, type Result, type StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 import { hasResult, isOpen } from './step-states.ts';
 import type { NameOptions, StepName, Steps, StoredAnswer } from './types.ts';
+import { Namesakes } from './work/namesakes.ts';
 import type { ServiceUse } from './work/service-use.ts';
 
 /** All that an execution needs besides the stored steps. */
@@ -55,6 +56,7 @@ export class Execution {
   /** The keys of the stored entries that the function has yet to ask for. */
   readonly ahead: Set<string>;
   readonly insertions: Insertions;
+  readonly namesakes: Namesakes = new Namesakes();
   /** The calls and the answers that the log has yet to take note of. */
   calls: Call[] = [];
   readonly answers: StoredAnswer[] = [];
@@ -366,6 +368,8 @@ export class Execution {
     const isFinished = hasResult(stored);
     const message = isFinished ? undefined : this.#messageOf(request);
     const context = isFinished || request.kind !== 'step' ? undefined : captureContext();
+    const mayHaveNamesakes = request.kind === 'step' && this.#environment.definition.job === undefined;
+    const codeDigest = mayHaveNamesakes ? this.namesakes.note(step, request.run, stored) : undefined;
     const call: Call = {
       key,
       step,
@@ -374,6 +378,7 @@ export class Execution {
       isReplayed: isFinished,
       message,
       context,
+      codeDigest,
       promise: promise as CallPromise,
       settle,
     };

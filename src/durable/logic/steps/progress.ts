@@ -2,6 +2,7 @@ import type { AnyActorRef } from 'xstate';
 import { type Call, receivesEvent } from './call.ts';
 import { checkPath } from './changes.ts';
 import { isCancellation, isWait } from './definition.ts';
+import { StepsShiftedError } from './errors.ts';
 import type { Environment } from './execution.ts';
 import { Execution } from './execution.ts';
 import { HandledCallees } from './handled-failures.ts';
@@ -86,12 +87,14 @@ export class Progress {
   /**
    * Runs the function as far as its results allow. Yields whenever promise jobs must run.
    * @param early Set if the newest result is such an event.
-   * @throws StepsChangedError if it does not fit its stored steps.
+   * @throws StepsChangedError, StepsShiftedError if it does not fit its stored steps.
    */
   *continue(isLoading: boolean, early?: EarlyEvent): Generator<void, void> {
     const isNewCode = this.#earlierCode !== this.#environment.definition.signature;
     if (isLoading && isNewCode && !this.execution.hasStarted) yield* this.#adapt();
     const execution = yield* this.#catchUp(isLoading);
+    const { shift } = execution.namesakes;
+    if (shift !== undefined) throw new StepsShiftedError(this.#registrar.functionName, shift);
     const held = this.#needsCheck ? new Set(this.#check(isLoading)) : undefined;
     const hasThrownOnEvent = this.#updateThrownEvent(early);
     // The calls that the event has caused never start, and the function would not reach them again after a skip.

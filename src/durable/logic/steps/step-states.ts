@@ -24,7 +24,8 @@ import type { StoredStep } from './types.ts';
 type Fields<Name extends keyof StoredStep> = Pick<StoredStep, Name>;
 type Without<Name extends keyof StoredStep> = { readonly [Absent in Name]?: never };
 
-type AttemptField = 'idempotencyKey' | 'keyDigest' | 'attempts' | 'interruptions' | 'lastError';
+type AttemptField =
+  'idempotencyKey' | 'keyDigest' | 'codeDigest' | 'attempts' | 'interruptions' | 'lastError';
 type CalleeField = 'callee' | 'kept' | 'isHandled';
 type DeployField = 'insertedAtOrder' | 'isDetached' | 'isAhead';
 

@@ -1,4 +1,5 @@
 import { checkOption, oneOf, required, text, whole } from '../../../../actors/support/options.ts';
+import { firstFailureOf } from '../../../durable/logic/actor-errors.ts';
 import type { StepsContext } from '../../../durable/logic/steps/types.ts';
 import { keyOf } from '../../../durable/messages/addresses.ts';
 import type { ActorReader } from '../../../durable/operating/actor-reader.ts';
@@ -156,14 +157,9 @@ async function findFailures(
 
 /** The message about a failed callee has that callee's id, which would give each caller a group of its own. */
 export function reasonOf(thrown: unknown): string {
-  const wrappers = new Set<unknown>();
-  let cause = thrown;
-  while (Object(cause).code === 'SYNOD_ACTOR_FAILED' && 'cause' in Object(cause) && !wrappers.has(cause)) {
-    wrappers.add(cause);
-    cause = Object(cause).cause;
-  }
+  const cause = firstFailureOf(thrown);
   return shortened(
-    `${wrappers.size > 0 ? 'another actor has failed: ' : ''}${messageOf(cause)}`,
+    `${Object.is(cause, thrown) ? '' : 'another actor has failed: '}${messageOf(cause)}`,
     MESSAGE_LENGTH_MAX,
   );
 }

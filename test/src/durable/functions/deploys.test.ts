@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import { cron, fromSteps, type StepsContext } from '../../../../src/durable/logic/index.ts';
 import { rejectionOf } from '../../../errors.ts';
-import { type Body, fails, hangs, recorder, started } from './harness.ts';
+import { type Body, fails, hangs, never, recorder, started } from './harness.ts';
 
 /** Starts a function that runs `reserve` and `charge`, and then waits for an event. */
 async function waiting() {
@@ -36,6 +36,74 @@ const editing = (edit: (steps: StepsContext['steps']) => unknown) => ({
       context: { ...snapshot.context, steps: edit(snapshot.context.steps) },
     }),
   },
+});
+
+describe('a deploy that changes steps with the same name', () => {
+  /** Starts a function that has notified the customer, and is notifying the warehouse. */
+  async function notifying() {
+    const ran: string[] = [];
+    let isSlow = true;
+    const codes = {
+      legal: () => void ran.push('legal'),
+      customer: () => void ran.push('customer'),
+      warehouse: () => (isSlow ? never() : void ran.push('warehouse')),
+      carrier: () => void ran.push('carrier'),
+    };
+    const notifies =
+      (...receivers: (keyof typeof codes)[]): Body =>
+      async ({ step }) => {
+        for (const receiver of receivers) await step('notify', codes[receiver]);
+      };
+    const run = await started(notifies('customer', 'warehouse'));
+    isSlow = false;
+    ran.length = 0;
+    return { ...run, ran, notifies };
+  }
+
+  for (const [edit, receivers, shift] of [
+    ['inserts one', ['legal', 'customer', 'warehouse'], "step 'notify' in the step 'notify#2'"],
+    ['removes one', ['warehouse', 'carrier'], "step 'notify#2' in the step 'notify'"],
+    ['swaps them', ['warehouse', 'customer'], "step 'notify' in the step 'notify#2'"],
+  ] as const)
+    it(`strands the run if it ${edit}, until a rollback`, async () => {
+      const { deploy, notifies, whyStranded, output, ran } = await notifying();
+      await deploy(notifies(...receivers));
+      expect(await whyStranded()).to.contain(`has the code of the stored ${shift}`);
+      await deploy(notifies('customer', 'warehouse'));
+      await output();
+      expect(ran).to.deep.equal(['warehouse']);
+    });
+
+  it('strands the run before it repeats a running step behind an inserted one', async () => {
+    const { deploy, notifies, whyStranded, ran } = await notifying();
+    await deploy(notifies('customer', 'legal', 'warehouse'));
+    expect(await whyStranded()).to.contain("step 'notify#2' in the step 'notify#3'");
+    expect(ran).to.not.include('warehouse');
+  });
+
+  it('continues the run if it only edits their code, or adds one at the end', async () => {
+    const { deploy, notifies, output, ran } = await notifying();
+    await deploy(notifies('legal', 'warehouse', 'carrier'));
+    await output();
+    expect(ran).to.deep.equal(['warehouse', 'carrier']);
+  });
+
+  it('continues a loop whose step it edits and then restores', async () => {
+    const polls =
+      (code: () => string): Body =>
+      async ({ step, sleep }) => {
+        const results: string[] = [];
+        while (results.push(await step('poll', code)) < 3) await sleep('pause', 1000);
+        return results;
+      };
+    const original = polls(() => 'old');
+    const { system, deploy, output } = await started(original);
+    await deploy(polls(() => 'new'));
+    await system.advance(1000);
+    await deploy(original);
+    await system.advance(1000);
+    expect(await output()).to.deep.equal(['old', 'new', 'old']);
+  });
 });
 
 describe('a deploy that changes a durable function', () => {

@@ -1,6 +1,14 @@
 import { expect } from 'chai';
 import { assign, createMachine, fromPromise, sendTo } from 'xstate';
-import { actorOf, idempotencyKey, withRetry } from '../../../../src/durable/logic/index.ts';
+import {
+  actorOf,
+  fromJob,
+  fromOutput,
+  fromSteps,
+  idempotencyKey,
+  startActor,
+  withRetry,
+} from '../../../../src/durable/logic/index.ts';
 import { createTestSystem } from '../../../../src/durable/testing/index.ts';
 import { codeOf } from '../../../errors.ts';
 import { type Any, type Body, fails, started } from './harness.ts';
@@ -36,6 +44,82 @@ const codecs = {
 const UNREADABLE = Object.defineProperty({}, 'id', { enumerable: true, get: fails('unreadable') });
 const SUPERVISED = { supervision: { restartsMax: 3, backOffMs: 1 } };
 const codesOf = (failures: Any[]): string[] => failures.map(({ code }) => code);
+
+describe('a callee whose result cannot be stored', () => {
+  /** Starts a function that calls a job through another function. Both have a fallback. */
+  async function chain(options: object = {}) {
+    const effects: string[] = [];
+    let result: unknown = new Money();
+    const callWithFallback =
+      (callee: string): Body =>
+      ({ call, step }) =>
+        call('charge', callee, { id: '1' }).catch(() => step('fallback', () => effects.push('fallback')));
+    const charge = fromJob(({ idempotencyKey: key }) => effects.push(key) && result);
+    const machines = { charge, payment: fromSteps(callWithFallback('charge')) };
+    const run = await started(callWithFallback('payment'), { machines, ...options });
+    await run.system.advance(60_000);
+    const fix = (): void => {
+      result = 900;
+    };
+    return { ...run, effects, fix };
+  }
+
+  for (const [title, options] of Object.entries({
+    'without supervision': {},
+    'with supervision': SUPERVISED,
+  }))
+    it(`fails its callers without their fallbacks, until a bulk retry has repaired it, ${title}`, async () => {
+      const { system, actor, effects, fix, output } = await chain(options);
+      expect((await actor.describe()).error).to.include({ code: 'SYNOD_ACTOR_FAILED' });
+      await system.crash();
+      fix();
+      expect(await system.retry({ status: 'error' })).to.deep.equal({ retried: 3, failed: 0 });
+      expect(await output()).to.equal(900);
+      expect([effects.length, new Set(effects).size]).to.deep.equal([2, 1]);
+    });
+
+  it('fails a caller again that is retried first, and lets a skip continue without the output', async () => {
+    const { system, actor, effects, output } = await chain();
+    await actor.retry();
+    await system.advance(1000);
+    expect((await actor.describe()).status).to.equal('error');
+    await actor.retry({ skip: true });
+    expect([await output(), effects.length]).to.deep.equal([undefined, 1]);
+  });
+
+  it('fails a statechart that waits for its output, without `onError`', async () => {
+    let result: unknown = new Money();
+    const order = createMachine({
+      initial: 'paying',
+      states: {
+        paying: {
+          invoke: {
+            src: fromOutput(),
+            input: ({ self }) => ({ to: startActor(self, 'charge', { id: '1' }) }),
+            onDone: 'paid',
+            onError: 'declined',
+          },
+        },
+        paid: {},
+        declined: {},
+      },
+    });
+    const machines = { order, charge: fromJob(() => result) };
+    await using system = await createTestSystem({
+      machines,
+      onActorFailed: () => {},
+      onDeadLetter: () => {},
+    });
+    const actor = await system.start('order', { id: '1' });
+    await system.advance(1000);
+    expect(await actor.describe()).to.include({ status: 'error', value: 'paying' });
+    result = 900;
+    await system.get('charge', '1').retry();
+    await actor.retry();
+    await system.advance(1000);
+    expect((await actor.getSnapshot()).value).to.equal('paid');
+  });
+});
 
 describe('the result of a step', () => {
   it('becomes plain data if an instance has toJSON, or only enumerable fields', async () => {

@@ -5,6 +5,7 @@ import { DataCodec } from '../../../../src/durable/data/codec/data-codec.ts';
 import { isBucket } from '../../../../src/durable/data/queues/queue-buckets.ts';
 import { Activation } from '../../../../src/durable/executor/activation/activation.ts';
 import { fromJob, fromSteps, type Job, type Steps } from '../../../../src/durable/logic/index.ts';
+import { Namesakes } from '../../../../src/durable/logic/steps/work/namesakes.ts';
 import { Limiter } from '../../../../src/durable/shard/limiter/limiter.ts';
 import { createTestSystem, testCrashes, testRaces } from '../../../../src/durable/testing/index.ts';
 import { rejectionOf } from '../../../errors.ts';
@@ -247,6 +248,8 @@ describe('a waiting job', () => {
     ['an input that needs a codec', QUEUED, new Money()],
   ] as const)
     it(`is stored like its function, with ${what}`, async () => {
+      // A job has a single step, and so stores no digest to tell it from others.
+      using _digests = patch(Namesakes.prototype, { note: () => undefined as never });
       const stored: unknown[] = [];
       for (const [define, instances] of [
         [fromJob, 0],
