@@ -42,9 +42,6 @@ export const OPERATIONS_BYTES_MAX = 1024 * 1024;
 const DELETE = 0;
 const PUT = 1;
 
-/** The encoded contents of a delete. */
-export const DELETE_CONTENTS: Uint8Array = Uint8Array.of(DELETE);
-
 /** A validated copy of an operation. */
 export interface PreparedOperation {
   readonly key: string;

@@ -17,8 +17,6 @@ export const actions = {
     const conditions = [
       digestOf(state.held.ranges),
       shared,
-      // A tombstone may have waited for the removal of its sibling.
-      state.versions.tombstones,
       [...sending.values()].map(({ nonce }) => nonce),
     ].join();
     if (conditions === context.collectedUnder) return;

@@ -205,28 +205,25 @@ export class ServerState {
       runs.push(logged);
     };
     let context = NO_CONTEXT;
-    let mustCloseRun = false;
     const sessions = writes.map(({ operations, session }) => {
       if (operations.byteLength === 0) return session;
       this.#seen = mergeClocks(this.#seen, session.order);
       const order = withoutOrigin(this.#seen, this.origin);
-      const bounds = this.held.covers(order)
-        ? undefined
-        : { held: this.held.clock, known: this.#knownBeyondHeld(session) };
+      const isLimited = this.#isLimited(session, order);
       // A limit must cover what the key's earlier versions supersede, and those may still be in the writer.
-      if (bounds !== undefined && mustCloseRun) closeRun();
-      mustCloseRun = bounds === undefined || bounds.known.length > 0;
-      if (bounds === undefined) context = reuse(context, { order, limit: NO_CLOCK });
+      if (isLimited && context.limit.length === 0) closeRun();
+      if (!isLimited) context = reuse(context, { order, limit: NO_CLOCK });
+      const held = isLimited ? this.held.clock : NO_CLOCK;
       const first = this.#counter + 1;
       const reader = new VarintReader(operations);
       while (reader.hasMore) {
         const start = reader.position;
         const keyStart = reader.skip(reader.next());
-        if (bounds !== undefined) {
+        if (isLimited) {
           const siblings = this.versions.siblingsOf(
             reader.bytes.toString(undefined, keyStart, reader.position),
           );
-          context = reuse(context, limitedContext(this.origin, order, bounds, siblings));
+          context = reuse(context, limitedContext(this.origin, order, held, siblings));
         }
         skipContents(reader);
         this.#counter += 1;
@@ -348,7 +345,7 @@ export class ServerState {
 
   /**
    * Removes the tombstones that `upTo` covers. Returns the number of tombstones that a higher clock would not remove
-   * either, because their key `isPinned`, or they supersede a write that this server lacks or still stores.
+   * either, because their key `isPinned` or they supersede a write that this server lacks.
    */
   collect(upTo: VectorClock, isPinned: (key: string) => boolean): number {
     let uncollectable = 0;
@@ -358,8 +355,7 @@ export class ServerState {
       if (!isCollectable(tombstone, superseded, this.held)) {
         uncollectable += 1;
         this.#countStuck(superseded);
-      } else if (isPinned(key) || this.versions.supersedesSibling(tombstone)) {
-        // A server that has the superseded sibling as a put needs this tombstone to clear it.
+      } else if (isPinned(key)) {
         uncollectable += 1;
       } else if (counter <= counterOf(upTo, origin)) {
         this.versions.drop(origin, counter);
@@ -461,14 +457,12 @@ export class ServerState {
   }
 
   /**
-   * Returns a clock of the writes that this server lacks, and that a session's next write must still supersede: those that
-   * the session depends on, and those that a server that has started without data has yet to fetch.
+   * Returns whether a session's next write needs a {@link limitedContext}. A write must supersede the versions that this
+   * server lacks only if its session may know them, or if this server has just started without data.
    */
-  #knownBeyondHeld({ past }: Session): VectorClock {
-    let known = this.held.covers(this.#toCatchUp) ? NO_CLOCK : this.#toCatchUp;
-    for (const ranges of past)
-      if (!this.applied.includesRanges([ranges])) known = withCounter(known, ranges[0]!, ranges.at(-1)!);
-    return known;
+  #isLimited({ past }: Session, order: VectorClock): boolean {
+    if (this.held.covers(order) || !this.held.covers(this.#toCatchUp)) return false;
+    return this.applied.includesRanges(past);
   }
 
   #apply(run: Uint8Array, isHeld: boolean, changed?: WriteSet): void {

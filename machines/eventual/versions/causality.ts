@@ -1,14 +1,12 @@
 import { compareOrigins, type Origin } from './origin.ts';
 import {
   counterOf,
-  covers,
   meetOf,
   mergeClocks,
   NO_CLOCK,
   type VectorClock,
   withCounter,
   withEntry,
-  withoutOrigin,
 } from './vector-clock.ts';
 import type { Ranges, WriteSet } from './write-set.ts';
 
@@ -40,17 +38,11 @@ export interface Context {
   /** The writes that the version is ordered after. A clock that covers a write also covers that write's `order`. */
   readonly order: VectorClock;
   /**
-   * The writes that the version supersedes, if those are fewer than `order` covers. The clock counts only if its entry for
-   * the version's own origin is {@link CLOSED} or {@link OPEN}, because older records have an unrelated clock here. See
-   * {@link limitedContext}.
+   * The writes that the version supersedes, if those are fewer than `order` covers. The clock counts only if it has
+   * an entry for the version's own origin, because older records have an unrelated clock here. See {@link limitedContext}.
    */
   readonly limit: VectorClock;
 }
-
-/** Marks a limit that covers a write to the key only if it also covers all that the write supersedes. */
-const CLOSED = 1;
-/** Marks a limit that covers writes that its server lacked. They may supersede writes beyond the limit. */
-const OPEN = 2;
 
 /** The context of a write that has no causal predecessors. */
 export const NO_CONTEXT: Context = { order: NO_CLOCK, limit: NO_CLOCK };
@@ -60,46 +52,31 @@ export interface DottedVersion extends Version {
   readonly context: Context;
 }
 
-/** Returns whether a version may supersede a write without superseding all that this write supersedes. */
-export function isOpen({ origin, context }: DottedVersion): boolean {
-  return counterOf(context.limit, origin) === OPEN;
-}
-
 /**
- * Returns the clock of the writes of other origins that a version supersedes if they have its key. With the dot, it forms
- * a dotted version vector.
+ * Returns the clock of the writes to its key that a version supersedes. The relation is transitive: the clock covers
+ * the corresponding clock of each of those writes. With the dot, it forms a dotted version vector.
  */
-export function supersededBy({ origin, context }: DottedVersion): VectorClock {
-  return counterOf(context.limit, origin) > 0 ? withoutOrigin(context.limit, origin) : context.order;
+export function supersededBy({ origin, context }: Pick<DottedVersion, 'origin' | 'context'>): VectorClock {
+  return counterOf(context.limit, origin) > 0 ? context.limit : context.order;
 }
 
 /**
  * Returns whether `version` is the write `dot` or supersedes it. This is the comparison of *dotted version
- * vectors* (Preguiça et al. 2010), which one counter decides.
+ * vectors* (Preguiça et al. 2010): the relation is transitive, so one counter decides it.
  */
-export function obsoletes({ origin, counter, context }: DottedVersion, dot: Dot): boolean {
-  if (origin === dot.origin) return counter >= dot.counter;
-  const clock = counterOf(context.limit, origin) > 0 ? context.limit : context.order;
-  return counterOf(clock, dot.origin) >= dot.counter;
+export function obsoletes(version: DottedVersion, dot: Dot): boolean {
+  const covered =
+    version.origin === dot.origin ? version.counter : counterOf(supersededBy(version), dot.origin);
+  return covered >= dot.counter;
 }
 
 /**
- * Returns whether `version` obsoletes `other` and all that `other` obsoletes, so that a server need not keep `other`. The
- * relation is transitive, and so the versions that remain do not depend on the order in which writes arrive.
- */
-export function replaces(version: DottedVersion, other: DottedVersion): boolean {
-  if (!obsoletes(version, other)) return false;
-  if (!isOpen(version)) return true;
-  return covers(withCounter(supersededBy(version), version.origin, version.counter), supersededBy(other));
-}
-
-/**
- * Merges an incoming version with the siblings of its key, so that no version replaces another. This is the *sync*
- * operation of dotted version vectors (Preguiça et al. 2010).
+ * Merges an incoming version with the siblings of its key, so that only concurrent versions remain. This is
+ * the *sync* operation of dotted version vectors (Preguiça et al. 2010).
  *
- * @param load Adds the contexts to the siblings that `incoming` may not replace. Contexts may have to be read from disk,
- * and usually no sibling needs one.
- * @returns The siblings to keep beside `incoming`, or undefined if `incoming` is a duplicate or was replaced.
+ * @param load Adds the contexts to the siblings that `incoming` does not supersede. Contexts may have to be
+ * read from disk, and usually no sibling needs one.
+ * @returns The siblings to keep beside `incoming`, or undefined if `incoming` is a duplicate or obsolete.
  */
 export function mergeSiblings<Loaded extends DottedVersion>(
   siblings: readonly Dot[],
@@ -108,19 +85,9 @@ export function mergeSiblings<Loaded extends DottedVersion>(
 ): readonly Loaded[] | undefined {
   for (const { origin, counter } of siblings)
     if (origin === incoming.origin && counter >= incoming.counter) return undefined;
-  const survivors = isOpen(incoming)
-    ? load(siblings).filter((sibling) => !replaces(incoming, sibling))
-    : load(siblings.filter((sibling) => !obsoletes(incoming, sibling)));
-  for (const survivor of survivors) if (replaces(survivor, incoming)) return undefined;
+  const survivors = load(siblings.filter((sibling) => !obsoletes(incoming, sibling)));
+  for (const survivor of survivors) if (obsoletes(survivor, incoming)) return undefined;
   return survivors;
-}
-
-/**
- * Returns whether a put must become a tombstone. It has lost its value to a sibling that does not replace it, and stays
- * only to supersede the writes that this sibling does not cover.
- */
-export function isSupersededPut(version: DottedVersion, siblings: readonly DottedVersion[]): boolean {
-  return !version.isTombstone && siblings.some((other) => other !== version && obsoletes(other, version));
 }
 
 /**
@@ -173,26 +140,23 @@ export function dependenciesOfRead<Sibling extends Version>(
 }
 
 /**
- * Returns the context of a write that supersedes only the writes that its server holds, the writes in `known`, and the
- * siblings of its key.
+ * Returns the context of a write that supersedes only the writes that its server holds, and the siblings of its key.
  *
  * An `order` clock spreads to every later write, so it may cover a lost write for good. A tombstone with that clock could
  * never be removed ({@link isCollectable}), although its client never knew of the lost write.
  *
  * @param held The clock of the writes that the server holds.
- * @param known Covers the writes that the server lacks, but that the client may know.
  */
 export function limitedContext(
   origin: Origin,
   order: VectorClock,
-  { held, known }: { readonly held: VectorClock; readonly known: VectorClock },
+  held: VectorClock,
   siblings: readonly DottedVersion[],
 ): Context {
-  let limit = mergeClocks(held, known);
+  let limit = held;
   for (const sibling of siblings)
     limit = withCounter(mergeClocks(limit, supersededBy(sibling)), sibling.origin, sibling.counter);
-  const isClosed = covers(held, withoutOrigin(limit, origin));
-  return { order, limit: withEntry(limit, origin, isClosed ? CLOSED : OPEN) };
+  return { order, limit: withEntry(limit, origin, 1) };
 }
 
 /** Returns the greatest clock that all of the sets cover. */

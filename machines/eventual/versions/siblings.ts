@@ -7,7 +7,7 @@ import type { DottedVersion, Version } from './causality.ts';
 import type { Origin } from './origin.ts';
 
 /*
- * The record of a key contains its siblings, the versions that no other version replaces. Each is encoded
+ * The record of a key contains its siblings, the versions that no other version supersedes. Each is encoded
  * as:
  *
  *   origin | counter | context bytes | context ... | contents ...      as in run.ts

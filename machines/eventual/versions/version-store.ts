@@ -5,7 +5,6 @@ import { hashOf } from '../../../actors/storage/cache/record-index.ts';
 import { RecordStore } from '../../../actors/storage/cache/record-store.ts';
 import type { JournalKey, JournalView } from '../../../actors/storage/journal.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
-import { DELETE_CONTENTS } from '../encoding/operations.ts';
 import { packContext, RunReader, type RunWriter } from '../encoding/run.ts';
 import { VarintReader } from '../encoding/varint.ts';
 import { corrupt } from '../replica/records.ts';
@@ -16,8 +15,6 @@ import {
   type DottedVersion,
   dependenciesOfRead,
   historyOf,
-  isOpen,
-  isSupersededPut,
   mergeSiblings,
   obsoletes,
   ranked,
@@ -36,7 +33,7 @@ import {
   valueIn,
   writeSiblingHead,
 } from './siblings.ts';
-import { counterOf, mergeClocks, NO_CLOCK, type VectorClock } from './vector-clock.ts';
+import { mergeClocks, NO_CLOCK, type VectorClock } from './vector-clock.ts';
 import type { WriteSet } from './write-set.ts';
 
 /** The visible value of a key, and what a session that has read it must remember. */
@@ -157,13 +154,6 @@ export class VersionStore {
     return listOf(this.#byKey.get(key))[0]?.isTombstone === false;
   }
 
-  /** Returns whether a tombstone supersedes a version that is still stored. */
-  supersedesSibling({ key, superseded }: Tombstone): boolean {
-    return listOf(this.#byKey.get(key)).some(
-      ({ origin, counter }) => counterOf(superseded, origin) >= counter,
-    );
-  }
-
   get index(): DotIndex {
     return this.#index;
   }
@@ -177,12 +167,12 @@ export class VersionStore {
     this.records.prefetch(hashes, count);
   }
 
-  /** Applies a version, unless it is already stored or a stored version replaces it. */
+  /** Applies a version, unless it is already stored or a stored version supersedes it. */
   apply(version: RunReader): void {
     const { origin, counter, keySpan, isTombstone } = version;
     const hash = isPlainKeyText(keySpan) ? hashOf(keySpan) : undefined;
     const found = this.#cachedOnly(keySpan, hash) ?? this.#byKey.get(version.key);
-    if (found instanceof OnlyVersion && !isTombstone && obsoletes(version, found) && !isOpen(version)) {
+    if (found instanceof OnlyVersion && !isTombstone && obsoletes(version, found)) {
       if (found.origin !== origin || found.counter < counter) this.#replace(found, version, hash);
       return;
     }
@@ -191,29 +181,10 @@ export class VersionStore {
     const concurrent = mergeSiblings(known, version, (survivors) => this.#load(key, survivors));
     if (concurrent === undefined) return;
     this.#write(key, concurrent.map(copyOf), version, hash, known.length === 0);
-    const siblings: DottedVersion[] = [...concurrent, version];
-    if (siblings.some((one) => isSupersededPut(one, siblings))) {
-      this.#clearSupersededPuts(key, known);
-      return;
-    }
-    const versions = ranked(siblings).map((one) =>
+    const versions = ranked<DottedVersion>([...concurrent, version]).map((one) =>
       one === version ? summaryOf(key, version) : known.find((other) => other.origin === one.origin)!,
     );
     this.#reindex(key, known, versions);
-  }
-
-  /** Turns the superseded puts in a key's record into tombstones. `indexed` are the versions in the indexes. */
-  #clearSupersededPuts(key: string, indexed: readonly Version[]): void {
-    const siblings = this.siblingsOf(key);
-    const cleared = siblings.map((one) =>
-      isSupersededPut(one, siblings) ? { ...one, isTombstone: true } : one,
-    );
-    this.#rewrite(key, cleared);
-    this.#reindex(
-      key,
-      indexed,
-      ranked(cleared).map((one) => summaryOf(key, one)),
-    );
   }
 
   /** Deletes a version if it is stored. */
@@ -226,20 +197,16 @@ export class VersionStore {
       this.#reindex(key, known, NO_VERSIONS);
       return;
     }
+    const { bytes, siblings } = this.#find(key);
     const isKept = (version: Version) => version.origin !== origin || version.counter !== counter;
-    this.#rewrite(key, this.siblingsOf(key).filter(isKept));
-    this.#reindex(key, known, known.filter(isKept));
-  }
-
-  /** Replaces a key's record with some of its versions. */
-  #rewrite(key: string, siblings: readonly DecodedSibling[]): void {
-    const parts = siblings.map(copyOf);
+    const parts = siblings.filter(isKept).map(({ start, end }) => Buffer.from(bytes.subarray(start, end)));
     const record = this.records.resize(
       key,
       parts.reduce((size, part) => size + part.byteLength, 0),
     );
     let position = record.start;
     for (const part of parts) position += part.copy(record.bytes, position);
+    this.#reindex(key, known, known.filter(isKept));
   }
 
   /**
@@ -259,14 +226,13 @@ export class VersionStore {
 
   /**
    * Adds a version to `run`. If the version has been superseded, adds the key's current versions that are not
-   * in `held`. A tombstone travels with all its siblings, because it may be a put that one of them has superseded.
+   * in `held`.
    */
   packMissing(key: string, origin: Origin, counter: number, held: WriteSet, run: RunWriter): void {
     const { bytes, siblings } = this.#find(key);
     const requested = siblings.find((sibling) => sibling.origin === origin && sibling.counter === counter);
     const missing = siblings.filter((sibling) => !held.has(sibling.origin, sibling.counter));
-    const wanted = requested === undefined ? missing : [requested];
-    for (const sibling of wanted.some(({ isTombstone }) => isTombstone) ? siblings : wanted) {
+    for (const sibling of requested === undefined ? missing : [requested]) {
       const { context } = decodeSibling(bytes, sibling);
       run.addStored(sibling.origin, sibling.counter, context, key, bytes, sibling.contents, sibling.end);
     }
@@ -416,10 +382,9 @@ function summaryOf(key: string, version: DottedVersion): Version | Tombstone {
   return { origin, counter, isTombstone, key, superseded: supersededBy(version) };
 }
 
-/** Copies an encoded version, so that its record can be overwritten. A put that has become a tombstone loses its value. */
-function copyOf({ bytes, offsets, isTombstone }: DecodedSibling): Buffer {
-  const contents = isTombstone ? DELETE_CONTENTS : bytes.subarray(offsets.contents, offsets.end);
-  return Buffer.concat([bytes.subarray(offsets.start, offsets.contents), contents]);
+/** Copies an encoded version, so that its record can be overwritten. */
+function copyOf({ bytes, offsets }: DecodedSibling): Buffer {
+  return Buffer.from(bytes.subarray(offsets.start, offsets.end));
 }
 
 function hasOrigin(dots: readonly Dot[], origin: Origin): boolean {

@@ -8,7 +8,7 @@ import { POLL_MS } from '../../tools/simulation/experiment-defaults.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
 import { RoutesReachDestination } from './invariants/routes-reach-destination.ts';
 import type { WatchedServers } from './watched-servers.ts';
-import { follows, type Write } from './write-history.ts';
+import type { Write } from './write-history.ts';
 
 /** Checks that the servers converge after clients have stopped writing. */
 export class Convergence {
@@ -71,28 +71,24 @@ export class Convergence {
   }
 
   /**
-   * Checks that no server retains log entries, transfers or tombstones. Only a tombstone that supersedes a lost write,
-   * directly or through a sibling, may stay.
+   * Checks that no server retains log entries, transfers or tombstones. Only a tombstone that supersedes a lost write
+   * may stay.
    */
   checkRetained(): void {
     const { nodes, watch } = this.#simulated;
     const { held } = this;
-    const lacksPast = ({ origin, counter, superseded }: Write) =>
+    const mayStay = ({ origin, counter, superseded }: Write) =>
       !held.covers(withCounter(superseded, origin, counter));
-    const isRemovable = (write: Write, siblings: readonly Write[]) =>
-      (write.isTombstone || siblings.some((other) => follows(other, write))) &&
-      !siblings.some((other) => lacksPast(other) && (other === write || follows(write, other)));
     for (const node of nodes) {
       const { state, waiting, unacknowledged, sync, sending } = watch.contexts.get(node)!;
-      const stored = [...watch.disks.of(node).siblings.values()];
+      const stored = [...watch.disks.of(node).siblings.values()].flat();
       const retained = {
         log: state.log.size,
         waiting: waiting.length,
         unanswered: unacknowledged.size,
         sync: sync === undefined ? 0 : 1,
         sending: sending.size,
-        tombstones: stored.filter((siblings) => siblings.some((write) => isRemovable(write, siblings)))
-          .length,
+        tombstones: stored.filter((write) => write.isTombstone && !mayStay(write)).length,
       };
       if (Object.values(retained).some((count) => count > 0))
         throw new Violation('bounded memory', `${node} still retains ${JSON.stringify(retained)}`);

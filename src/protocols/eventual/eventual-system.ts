@@ -21,7 +21,6 @@ const KEYS_MAX = 5;
 /** Keys that only the exercise uses. */
 const SHARED_KEY = 'shared';
 const DELETED_KEY = 'deleted';
-const CARRIED_KEY = 'carried';
 const INDEPENDENT_CALLS = 8;
 /** An upper bound on the time that a frame is in flight. */
 const ARRIVAL_MS = 100;
@@ -178,7 +177,6 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     await this.#convergence.settled();
     this.host.mendLinks();
     await this.#checkIndependence();
-    await this.#checkDeletionAhead();
     await this.#checkDeletion();
     await this.#convergence.settled();
     const { history } = this.world.watch;
@@ -271,28 +269,6 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     }
     // With a small `attachmentsMax`, the two clients evict each other.
     await Promise.allSettled([Promise.allSettled(own).then(() => this.host.mendLinks()), ...others]);
-    await this.#convergence.settled();
-  }
-
-  /**
-   * Deletes a key on a server that lacks the session's put, and waits until the tombstone is removed. The writes that other
-   * sessions have lost must not keep it.
-   */
-  async #checkDeletionAhead(): Promise<void> {
-    const { host, nodes } = this;
-    // With a small `tombstonesMax`, the tombstones of earlier sessions could make the server reject the delete.
-    if (nodes.length < 2 || this.options.settings.tombstonesMax !== undefined) return;
-    const random = derivedRandom(this.options.seed, 'deletion ahead');
-    const others = [...nodes];
-    const from = takeRandom(random, others);
-    const to = pick(random, others);
-    const client = this.#patientClient('carrier', from);
-    for (const other of others) await host.link(from, other, false);
-    await client.put(CARRIED_KEY, 'carried');
-    await client.moveTo(Number(to));
-    await client.delete(CARRIED_KEY);
-    host.mendLinks();
-    await until(host.clock, () => nodes.every((node) => !this.#convergence.stores(node, CARRIED_KEY)));
     await this.#convergence.settled();
   }
 

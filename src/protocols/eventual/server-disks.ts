@@ -7,14 +7,14 @@ import type { VectorClock } from '../../../machines/eventual/versions/vector-clo
 import { type Ranges, WriteSet } from '../../../machines/eventual/versions/write-set.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
 import { type DiskListener, nodeOfDisk } from '../../tools/simulation/watch/disk-watch.ts';
-import { replaces, type Write, type WriteHistory, writesIn } from './write-history.ts';
+import { follows, type Write, type WriteHistory, writesIn } from './write-history.ts';
 
 /** Observes the writes in the records that reach the servers' disks. */
 export interface ServerDiskListener {
   /** Called when a server persists its own writes, before they are added to the history. */
   logged?(node: string, writes: readonly Write[]): void;
-  /** Called when a server persists a run of writes from another server. */
-  took?(node: string, writes: readonly Write[]): void;
+  /** Called when a server persists a write from another server. */
+  took?(node: string, write: Write): void;
   /**
    * Called when a store transaction or the end of a transfer changes the writes that a server holds on disk.
    */
@@ -138,9 +138,10 @@ export class ServerDisks {
   }
 
   #received(node: string, run: Uint8Array): Write[] {
-    const writes = writesIn(run);
-    for (const listener of this.#listeners) listener.took?.(node, writes);
-    return writes.map(({ origin, counter }) => this.#findWrite(node, origin, counter));
+    return writesIn(run).map((write) => {
+      for (const listener of this.#listeners) listener.took?.(node, write);
+      return this.#findWrite(node, write.origin, write.counter);
+    });
   }
 
   #findWrite(node: string, origin: number, counter: number): Write {
@@ -270,13 +271,13 @@ export class ServerDisk {
 }
 
 /**
- * Adds a write and removes the versions that it replaces. Does nothing if the write or a successor is
+ * Adds a write and removes the versions that it supersedes. Does nothing if the write or a successor is
  * already present.
  */
 function putVersion(versions: Map<string, readonly Write[]>, write: Write): void {
   const known = versions.get(write.key) ?? [];
-  if (known.some((other) => other === write || replaces(other, write))) return;
-  versions.set(write.key, [...known.filter((other) => !replaces(write, other)), write]);
+  if (known.some((other) => other === write || follows(other, write))) return;
+  versions.set(write.key, [...known.filter((other) => !follows(write, other)), write]);
 }
 
 function dropVersions(versions: Map<string, readonly Write[]>, dropped: WriteSet): void {

@@ -1,13 +1,13 @@
 import { readPayload } from '../../../actors/storage/cache/record-payload.ts';
 import { RunReader } from '../../../machines/eventual/encoding/run.ts';
 import { VarintReader } from '../../../machines/eventual/encoding/varint.ts';
-import { isOpen, supersededBy } from '../../../machines/eventual/versions/causality.ts';
+import { supersededBy } from '../../../machines/eventual/versions/causality.ts';
 import { compareOrigins, type Origin } from '../../../machines/eventual/versions/origin.ts';
 import {
   counterOf,
-  covers,
   type VectorClock,
   withCounter,
+  withoutOrigin,
 } from '../../../machines/eventual/versions/vector-clock.ts';
 
 /** A put or a delete, with the origin and counter that its server assigned. */
@@ -21,20 +21,12 @@ export interface Write {
   /** The writes that this one is ordered after, and those that it supersedes. The dot supplies the write's own origin. */
   readonly order: VectorClock;
   readonly superseded: VectorClock;
-  /** Whether the write admits that it may follow another write without replacing it. */
-  readonly isOpen: boolean;
 }
 
 /** Returns whether `write` supersedes another write to its key. */
 export function follows(write: Write, other: Write): boolean {
   if (write.origin === other.origin) return write.counter > other.counter;
   return counterOf(write.superseded, other.origin) >= other.counter;
-}
-
-/** Returns whether `write` supersedes another write to its key, and all writes that the other one supersedes. */
-export function replaces(write: Write, other: Write): boolean {
-  const clock = withCounter(write.superseded, write.origin, write.counter);
-  return follows(write, other) && covers(clock, other.superseded);
 }
 
 /** Returns the clock that covers a write and everything that it is ordered after. */
@@ -63,8 +55,8 @@ export function writesIn(run: Uint8Array): Write[] {
   while (version.next()) {
     const { origin, counter, key, isTombstone, context } = version;
     const { order } = context;
-    const clocks = { order, superseded: supersededBy(version), isOpen: isOpen(version) };
-    writes.push({ origin, counter, key, value: valueIn(version), isTombstone, ...clocks });
+    const superseded = withoutOrigin(supersededBy(version), origin);
+    writes.push({ origin, counter, key, value: valueIn(version), isTombstone, order, superseded });
   }
   return writes;
 }

@@ -12,8 +12,8 @@ const NAME = 'causal order is transitive';
 
 /**
  * Checks that a write that is ordered after another, or supersedes it, covers the corresponding clock of that write.
- * Otherwise the surviving versions would depend on the order in which writes arrive. An open write is exempt, except from
- * the writes of its own origin. Also checks that every write that a clock refers to was persisted.
+ * Otherwise the surviving versions would depend on the order in which writes arrive. Also checks that every write that a
+ * clock refers to was persisted.
  */
 export class CausalOrderIsTransitive implements ServerDiskListener {
   readonly #history: WriteHistory;
@@ -34,10 +34,8 @@ export class CausalOrderIsTransitive implements ServerDiskListener {
         ...writes.slice(0, index).filter(({ key }) => key === write.key),
       ];
       const superseded = withCounter(write.superseded, write.origin, write.counter);
-      const mustReplace = (known: Write) => !write.isOpen || known.origin === write.origin;
       for (const known of earlier)
-        if (follows(write, known) && mustReplace(known))
-          check(node, write, superseded, known, known.superseded);
+        if (follows(write, known)) check(node, write, superseded, known, known.superseded);
       check(node, write, write.order, write, write.superseded);
       before = write;
     }

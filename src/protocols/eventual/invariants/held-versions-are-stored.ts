@@ -1,13 +1,12 @@
 import type { Origin } from '../../../../machines/eventual/versions/origin.ts';
 import type { WriteSet } from '../../../../machines/eventual/versions/write-set.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
-import { follows, nameOf, replaces, type Write } from '../write-history.ts';
+import { follows, nameOf, type Write } from '../write-history.ts';
 
 /**
  * Checks that a server's values follow from the writes that it holds. For each held put, the server stores that version
- * or one that replaces it, or else holds a successor and all that the put supersedes. And it stores a put that a held write
- * supersedes only beside a successor, which makes the put a tombstone. The removal of a tombstone is not journaled, so a
- * superseded tombstone may return with a restart.
+ * or a successor, or holds a delete that supersedes it. And it stores no put that a held write supersedes. The
+ * removal of a tombstone is not journaled, so a superseded tombstone may return with a restart.
  *
  * @param writes All writes, with those of each origin in their order.
  */
@@ -25,16 +24,14 @@ export function checkHeld(
   }
   for (const [key, byOrigin] of latest) {
     const kept = versions.get(key) ?? [];
-    const values = kept.filter((one) => !one.isTombstone && !kept.some((other) => follows(other, one)));
-    const successors = [...kept, ...byOrigin.values()];
+    const successors = [...kept, ...[...byOrigin.values()].filter(({ isTombstone }) => isTombstone)];
     for (const write of byOrigin.values()) {
-      const superseded = values.find((version) => follows(write, version));
+      const superseded = kept.find((version) => !version.isTombstone && follows(write, version));
       if (superseded !== undefined) {
         const details = `${where} holds ${nameOf(write)}, but still stores ${nameOf(superseded)}`;
         throw new Violation('superseded versions are removed', details);
       }
-      if (write.isTombstone || kept.some((other) => other === write || replaces(other, write))) continue;
-      if (held.covers(write.superseded) && successors.some((other) => follows(other, write))) continue;
+      if (successors.some((other) => other === write || follows(other, write))) continue;
       const others = kept.length === 0 ? 'no version of that key' : `only ${kept.map(nameOf)}`;
       throw new Violation(
         'held versions are stored',

@@ -6,9 +6,13 @@ import { follows, nameOf, type Write, winsOver } from '../write-history.ts';
  * that were not lost.
  */
 export function checkLast(writes: readonly Write[], shown: ReadonlyMap<string, unknown>): void {
-  const byKey = Map.groupBy(writes, ({ key }) => key);
-  for (const [key, ofKey] of byKey) {
-    const candidates = ofKey.filter((write) => !ofKey.some((other) => follows(other, write)));
+  const last = new Map<string, Write[]>();
+  for (const write of writes) {
+    const before = last.get(write.key) ?? [];
+    if (before.some((other) => follows(other, write))) continue;
+    last.set(write.key, [...before.filter((other) => !follows(write, other)), write]);
+  }
+  for (const [key, candidates] of last) {
     const puts = candidates.filter(({ isTombstone }) => !isTombstone);
     const winner = puts.find((put) => !puts.some((other) => winsOver(other, put)));
     if (winner?.value === shown.get(key)) continue;
@@ -16,6 +20,6 @@ export function checkLast(writes: readonly Write[], shown: ReadonlyMap<string, u
     throw new Violation('reads follow the arbitration order', details);
   }
   for (const key of shown.keys())
-    if (!byKey.has(key))
+    if (!last.has(key))
       throw new Violation('reads follow the arbitration order', `${key} has a value, but was never written`);
 }

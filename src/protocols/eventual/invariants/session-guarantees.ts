@@ -81,12 +81,8 @@ export class SessionPast {
     this.deleted(key);
   }
 
-  /** Returns the deletes that supersede a put, directly or through other writes. */
   #deletesOf(put: Write): Write[] {
-    const successors = new Set([put]);
-    for (const known of successors)
-      for (const write of this.#history.ofKey(put.key)) if (follows(write, known)) successors.add(write);
-    return [...successors].filter(({ isTombstone }) => isTombstone);
+    return this.#history.ofKey(put.key).filter((write) => write.isTombstone && follows(write, put));
   }
 
   #see(write: Write): void {

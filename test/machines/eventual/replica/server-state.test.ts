@@ -8,8 +8,7 @@ import {
   compareVersions,
   type DottedVersion,
   heldByAll,
-  isOpen,
-  replaces,
+  obsoletes,
 } from '../../../../machines/eventual/versions/causality.ts';
 import { originOf } from '../../../../machines/eventual/versions/origin.ts';
 import { mergeSessions, NEW_SESSION, type Session } from '../../../../machines/eventual/versions/session.ts';
@@ -221,54 +220,6 @@ describe('ServerState', () => {
       expect(versionsOf(here)).to.deep.equal(['of the traveller 1 1', 'l 1 3']);
     });
 
-    it('removes the tombstone of another session that was ahead, once the writes of that session have arrived', () => {
-      const [here, near] = [afterLostWrite(), new TestServer(2)];
-      near.receiveFrom(here);
-      here.put('k', undefined, near.put('k', 'near'));
-      here.receiveFrom(near);
-      here.collect();
-      here.collect();
-      expect(versionsOf(here)).to.deep.equal(['of the traveller 1 1']);
-    });
-
-    describe('and that supersedes a write of a third server', () => {
-      /** A client overwrites the value of server 3 on server 2, and deletes the key on server 1, which has neither write. */
-      function chain(): readonly [deleter: TestServer, middle: TestServer, first: TestServer] {
-        const [deleter, middle, first] = [new TestServer(1), new TestServer(2), new TestServer(3)];
-        first.put('k', 'first');
-        middle.receiveFrom(first);
-        deleter.put('k', undefined, middle.put('k', 'middle'));
-        return [deleter, middle, first];
-      }
-
-      it('deletes both values in every order of arrival', () => {
-        const servers = chain();
-        for (const order of ['012', '021', '102', '120', '201', '210']) {
-          const observer = new TestServer(4);
-          for (const index of order) observer.receiveFrom(servers[Number(index)]!);
-          expect(observer.values(), order).to.deep.equal({});
-          observer.collect();
-          observer.collect();
-          expect(versionsOf(observer), order).to.deep.equal([]);
-        }
-      });
-
-      it('keeps the delete for as long as the overwritten value can arrive, because a peer may have the put', () => {
-        const [deleter, middle] = chain();
-        deleter.receiveFrom(middle);
-        expect(deleter.collect()).to.equal(2);
-        expect(versionsOf(deleter)).to.deep.equal(['k 1 1', 'k 2 1']);
-      });
-
-      it('transfers the put that has become a tombstone together with its successor', () => {
-        const [deleter, middle] = chain();
-        deleter.receiveFrom(middle);
-        const run = new RunWriter();
-        deleter.state.versions.packMissing('k', 2, 1, new WriteSet(), run);
-        expect(run.count).to.equal(2);
-      });
-    });
-
     it('supersedes the missing write only for a session that may know it', () => {
       const [here, far] = [afterLostWrite(), new TestServer(9)];
       far.write([
@@ -302,17 +253,17 @@ describe('ServerState', () => {
       expect(here.value('k')).to.equal(undefined);
     });
 
-    it('keeps replacing transitive for each key', async () => {
-      let open = 0;
+    it('keeps superseding transitive for each key', async () => {
+      let limited = 0;
       await forAllHistories((versions) => {
-        open += versions.filter(isOpen).length;
+        limited += versions.filter(({ context }) => context.limit.length > 0).length;
         for (const a of versions) {
           const ofKey = versions.filter((other) => other.key === a.key);
-          for (const b of ofKey.filter((other) => replaces(a, other)))
-            expect(ofKey.filter((c) => replaces(b, c) && !replaces(a, c))).to.deep.equal([]);
+          for (const b of ofKey.filter((other) => obsoletes(a, other)))
+            expect(ofKey.filter((c) => obsoletes(b, c) && !obsoletes(a, c))).to.deep.equal([]);
         }
       });
-      expect(open, 'writes with an open limit').to.be.above(0);
+      expect(limited, 'writes with a limited context').to.be.above(0);
     });
   });
 

@@ -68,7 +68,7 @@ describe('the causality rules', () => {
   });
 
   it('limit a context to the held writes, the siblings, and the writes that those supersede', () => {
-    const context = limitedContext(1, [2, 9, 3, 9, 4, 9], { held: [2, 2], known: [] }, [put(3, 5, [4, 3])]);
+    const context = limitedContext(1, [2, 9, 3, 9, 4, 9], [2, 2], [put(3, 5, [4, 3])]);
     const version = { ...put(1, 8), context };
     expect(context.order).to.deep.equal([2, 9, 3, 9, 4, 9]);
     for (const dot of [put(1, 7), put(2, 2), put(3, 5), put(4, 3)])

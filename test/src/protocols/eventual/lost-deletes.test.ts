@@ -140,6 +140,33 @@ describe('a delete of a value that only an unreachable server has', () => {
   });
 });
 
+describe('a write of a session that is ahead of its server', () => {
+  it('supersedes the value that the missing write has replaced, so that a delete does not uncover it', async () => {
+    const { cluster, world } = createSimulatedCluster({ protocol: 'eventual', nodes: 3, seed: 1 });
+    await using _ = cluster;
+    const run = <Result>(promise: Promise<Result>) => world.runWhile(promise, LIMIT_MS);
+    await run(cluster.start());
+    await run(cluster.stabilize());
+    const clients = await run(Promise.all([2, 0, 0, 1].map((node) => cluster.client({ node }))));
+    const [first, second, mover, deleter] = clients;
+    for (const node of [0, 2]) await run(cluster.disconnect(1, node));
+    await run(first!.put('key', 'first'));
+    await run(cluster.stabilize());
+    await run(cluster.disconnect(0, 2));
+    await run(second!.put('key', 'second'));
+    expect(await run(mover!.get('key'))).to.equal('second');
+    await run(mover!.moveTo(1));
+    await run(mover!.put('key', 'third'));
+    await run(deleter!.delete('key'));
+    await run(cluster.connect(1, 2));
+    await run(cluster.stabilize());
+    expect(await run(Promise.all([first!.get('key'), deleter!.get('key')]))).to.deep.equal([
+      undefined,
+      undefined,
+    ]);
+  });
+});
+
 describe('KeyFloors', () => {
   const [red, blue, deleted] = [1, 2, 3].map((origin) => ({ origin, counter: 1 }));
   const applied = [1, 1, 2, 1, 3, 1];

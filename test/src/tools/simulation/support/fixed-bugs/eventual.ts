@@ -1,13 +1,9 @@
 import { loadServerRecords } from '../../../../../../machines/eventual/replica/records.ts';
 import type { ReplicaContext } from '../../../../../../machines/eventual/replica/replica-context.ts';
 import type { ServerState } from '../../../../../../machines/eventual/replica/server-state.ts';
-import { isOpen } from '../../../../../../machines/eventual/versions/causality.ts';
 import { KeyFloors } from '../../../../../../machines/eventual/versions/key-floors.ts';
 import { compareOrigins } from '../../../../../../machines/eventual/versions/origin.ts';
-import type { Session } from '../../../../../../machines/eventual/versions/session.ts';
 import { valueIn } from '../../../../../../machines/eventual/versions/siblings.ts';
-import { mergeClocks, withEntry } from '../../../../../../machines/eventual/versions/vector-clock.ts';
-import { WriteSet } from '../../../../../../machines/eventual/versions/write-set.ts';
 import { StoreSession } from '../../../../../../src/client/eventual/store-session.ts';
 import { forEventual } from '../../../../../../src/protocols/shared/instruments.ts';
 import {
@@ -70,30 +66,12 @@ const keepOriginOfCopy = forEventual(({ inputs }, { memory, journal, store }) =>
   };
 });
 
-/** The writes of the affected sessions supersede all that they are ordered after. */
-function supersedeAllSeen(isAffected: (state: ServerState, session: Session) => boolean) {
-  return forEventual(({ inputs }) => {
-    const { state } = inputs.replica;
-    const write = state.write.bind(state);
-    const widened = (session: Session): Session => {
-      const past = new WriteSet();
-      past.addClock(mergeClocks(state.seen, session.order));
-      return isAffected(state, session) ? { ...session, past: past.ranges } : session;
-    };
-    state.write = (writes) => write(writes.map((one) => ({ ...one, session: widened(one.session) })));
-  });
-}
-
-/** Every version removes the versions that it supersedes, whatever those supersede. */
-const replaceAllSuperseded = forEventual(({ inputs }) => {
-  const { versions } = inputs.replica.state;
-  const apply = versions.apply.bind(versions);
-  versions.apply = (version) => {
-    const { origin, context } = version;
-    if (isOpen(version)) version.context = { ...context, limit: withEntry(context.limit, origin, 1) };
-    apply(version);
-    version.context = context;
-  };
+/** Every session seems to know a write that its server lacks, so no write has a limit. */
+const supersedeAllSeen = forEventual(({ inputs }) => {
+  const { state } = inputs.replica;
+  const write = state.write.bind(state);
+  const past = [[state.origin, 1, Number.MAX_SAFE_INTEGER]];
+  state.write = (writes) => write(writes.map((one) => ({ ...one, session: { ...one.session, past } })));
 });
 
 const keepTombstonesWithSiblings = forEventual(({ inputs }) => {
@@ -160,19 +138,8 @@ export const FIXED_EVENTUAL_BUGS: readonly FixedBug[] = [
   {
     what: 'lost write stops collection: every later tombstone supersedes the lost write',
     protocol: 'eventual',
-    instrument: supersedeAllSeen(() => true),
+    instrument: supersedeAllSeen,
     tuning: { nodes: 3, faults: { amnesia: 2, partition: 3 } },
-  },
-  {
-    what: 'lost write stops collection for moved clients: the tombstone of a session that is ahead supersedes the lost write',
-    protocol: 'eventual',
-    instrument: supersedeAllSeen((state, { past }) => !state.applied.includesRanges(past)),
-    tuning: { nodes: 3, faults: { amnesia: 2, partition: 3 } },
-  },
-  {
-    what: 'order of arrival decides the value: a write of a session that is ahead removes a version that supersedes more',
-    protocol: 'eventual',
-    instrument: replaceAllSuperseded,
   },
   {
     what: 'slow link never catches up: a transfer is abandoned after a few requests',
