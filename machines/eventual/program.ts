@@ -48,6 +48,7 @@ export const program: LoadProgram = (context, options) => {
     store,
     writeLogBytesMax: settings.writeLogBytesMax,
     runBytesMax: settings.pieceBytesMax,
+    journalBytesMax,
   });
   const { stored } = records;
   const isLearning = members.length > 1 && (!isOriginRecorded || records.isLearning);

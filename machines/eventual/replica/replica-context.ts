@@ -219,9 +219,10 @@ export function senderFields({ server, members }: ReplicaContext) {
   return { sender: server, members: [...members] };
 }
 
-/** Schedules the queued client writes to be processed at the end of the turn. */
+/** Schedules the queued client writes to be processed at the end of the turn, unless they have to wait longer. */
 export function gatherLater(context: ReplicaContext): Effect[] {
   if (context.isGathering || context.isLearning || context.waiting.length === 0) return [];
+  if (context.state.isJournalFull) return [];
   context.isGathering = true;
   return [send<Gather>(context.self, { type: 'gather' })];
 }

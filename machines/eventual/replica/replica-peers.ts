@@ -47,6 +47,8 @@ function handleEntries(args: Arguments): Effect[] {
   const { context } = args;
   return handlePeerMessage(args, 'entries', ({ sender, runs }) => {
     for (const run of runs) checkRun(run, (server) => context.members.has(server));
+    // The sender takes the writes for lost, and sends them again.
+    if (context.state.isJournalFull) return [];
     for (const run of runs) context.state.applyEntries(run);
     context.unacknowledged.add(sender);
     return [];

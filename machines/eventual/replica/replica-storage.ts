@@ -2,7 +2,7 @@ import { type Effect, persist, persistBehind, send } from '../../../actors/core/
 import { PART_BYTES } from '../../replication/write-behind.ts';
 import { type KnownMembers, routerOf } from '../messages.ts';
 import { membersRecord } from './records.ts';
-import { type Arguments, type OnlyContext, persistRedo, trimLog } from './replica-context.ts';
+import { type Arguments, gatherLater, type OnlyContext, persistRedo, trimLog } from './replica-context.ts';
 
 /** Each key that was written and removed again occupies the journal until the store is written. */
 const DISCARDED_MAX = 65_536;
@@ -37,7 +37,7 @@ export const actions = {
   noteDurable({ context, event }: Arguments): Effect[] {
     if (event.type !== 'persisted') return [];
     const deletions = context.state.persisted();
-    return deletions.length === 0 ? [] : [persist(...deletions)];
+    return deletions.length === 0 ? [] : [persist(...deletions), ...gatherLater(context)];
   },
 };
 

@@ -134,6 +134,8 @@ function beginSync({ context }: OnlyContext): Effect[] {
 }
 
 function requestPiece(context: ReplicaContext): Effect[] {
+  // The timeout repeats the request.
+  if (context.state.isJournalFull) return persistRedo(context);
   const { from, number, nonce, piece, copy } = context.sync!;
   const fields = { ...senderFields(context), sync: number, copy };
   const message: SyncRequest | SyncNext =

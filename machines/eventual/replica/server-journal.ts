@@ -2,6 +2,7 @@ import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
 import { partsBySize } from '../../shared/limits.ts';
 import { deleteLogRecord, deleteRedoRecord, type Redo, redoRecord, type ServerRecords } from './records.ts';
+import type { LoggedRun } from './write-log.ts';
 
 /** Tracks a server's log and redo records from their creation until their changes are in the store. */
 export class ServerJournal {
@@ -14,6 +15,7 @@ export class ServerJournal {
   #firstRedo: number;
   /** The log records on disk. */
   readonly #log: { readonly first: number; readonly last: number }[] = [];
+  #addedBytes = 0;
 
   /**
    * If `isSameOrigin` is true, the existing records are kept. Otherwise the caller deletes them with
@@ -21,6 +23,8 @@ export class ServerJournal {
    */
   constructor({ redo }: ServerRecords, isSameOrigin: boolean) {
     this.#lastRedo = redo.at(-1)?.number ?? 0;
+    if (isSameOrigin)
+      for (const { parts } of redo) for (const part of parts) this.#addedBytes += bytesOf(part);
     this.#firstRedo = isSameOrigin ? (redo[0]?.number ?? 1) : this.#lastRedo + 1;
   }
 
@@ -33,6 +37,11 @@ export class ServerJournal {
     return this.#redo.length > 0;
   }
 
+  /** The total size of the runs that were ever added, including those found at the start. */
+  get addedBytes(): number {
+    return this.#addedBytes;
+  }
+
   get lastRedo(): number {
     return this.#lastRedo;
   }
@@ -40,10 +49,12 @@ export class ServerJournal {
   /** Adds a change that was received from other servers. */
   addRedo(change: Redo): void {
     this.#redo.push(change);
+    this.#addedBytes += bytesOf(change);
   }
 
   /** Registers a log record that is on disk, or will be after the next transaction. */
-  noteLog({ first, last }: { readonly first: number; readonly last: number }): void {
+  noteLog({ first, last, run }: LoggedRun): void {
+    this.#addedBytes += run.byteLength;
     this.#log.push({ first, last });
   }
 
@@ -55,7 +66,7 @@ export class ServerJournal {
   takeRedo(): JournalWrite[] {
     if (this.#redo.length === 0) return [];
     // The changes of one turn may be too large for a single record.
-    const records = partsBySize(this.#redo, ([kind, run]) => (kind === 'held' ? 0 : run.byteLength));
+    const records = partsBySize(this.#redo, bytesOf);
     this.#redo = [];
     return [...records.map(({ items }) => redoRecord(++this.#lastRedo, items)), ...this.#deletions.splice(0)];
   }
@@ -74,4 +85,8 @@ export class ServerJournal {
     this.#log.splice(0, deleted);
     return writes;
   }
+}
+
+function bytesOf([kind, run]: Redo): number {
+  return kind === 'held' ? 0 : run.byteLength;
 }

@@ -38,6 +38,9 @@ import { type LoggedRun, WriteLog } from './write-log.ts';
 /** Maximum number of store transactions in flight. */
 const TRANSACTIONS_MAX = 64;
 
+/** The share of the journal that changes may fill. The rest is for the last turn's changes, and for the overhead of records. */
+const JOURNAL_SHARE = 0.25;
+
 export interface ServerStateOptions {
   readonly origin: Origin;
   readonly records: ServerRecords;
@@ -46,6 +49,7 @@ export interface ServerStateOptions {
   /** A run of local writes is closed when it reaches this size in bytes. */
   readonly runBytesMax: number;
   readonly cacheBytesMax?: number;
+  readonly journalBytesMax?: number | undefined;
 }
 
 /**
@@ -85,6 +89,9 @@ export class ServerState {
   #unjournaled = new WriteSet();
   #counter: number;
   readonly #journal: ServerJournal;
+  readonly #unstoredBytesMax: number;
+  /** The part of the journal's `addedBytes` that is in the store. */
+  #storedBytes = 0;
   #isDirty: boolean;
   /** The number of store transactions, including those in flight. */
   #written: number;
@@ -96,6 +103,7 @@ export class ServerState {
     readonly written: number;
     readonly counter: number;
     readonly redo: number;
+    readonly bytes: number;
   }[] = [];
   readonly #writer = new RunWriter();
 
@@ -104,6 +112,7 @@ export class ServerState {
     const { origin, records, store } = options;
     this.origin = origin;
     this.#runBytesMax = options.runBytesMax;
+    this.#unstoredBytesMax = (options.journalBytesMax ?? Number.POSITIVE_INFINITY) * JOURNAL_SHARE;
     const { stored } = records;
     this.held = new WriteSet(stored?.held);
     this.applied = new WriteSet(stored?.held);
@@ -147,7 +156,7 @@ export class ServerState {
         this.#counter,
         this.#isDirty,
       ],
-      [this.#journal, this.#written, this.#flushing],
+      [this.#journal, this.#written, this.#flushing.map(({ bytes: _, ...flush }) => flush)],
     ];
   }
 
@@ -173,6 +182,11 @@ export class ServerState {
   /** Whether there are changes that are not part of a store transaction yet. */
   get isDirty(): boolean {
     return this.#isDirty;
+  }
+
+  /** Whether the server must accept no further changes until earlier ones are in the store. */
+  get isJournalFull(): boolean {
+    return this.#journal.addedBytes - this.#storedBytes > this.#unstoredBytesMax;
   }
 
   get isTaking(): boolean {
@@ -400,7 +414,8 @@ export class ServerState {
       contested: this.#contested,
       acknowledged: this.acknowledged,
     });
-    this.#flushing.push({ transaction, written, counter: this.#counter, redo: this.#journal.lastRedo });
+    const { lastRedo: redo, addedBytes: bytes } = this.#journal;
+    this.#flushing.push({ transaction, written, counter: this.#counter, redo, bytes });
     this.#isDirty = false;
     this.pace.reset();
   }
@@ -425,6 +440,7 @@ export class ServerState {
     const flushed = this.#flushing.shift();
     if (flushed === undefined) return [];
     this.versions.records.persisted(flushed.transaction);
+    this.#storedBytes = flushed.bytes;
     return [
       selfRecord(this.origin, true, flushed.written),
       ...this.#journal.deleteBefore(flushed.redo, flushed.counter + 1),
@@ -506,7 +522,7 @@ export class ServerState {
       for (const version = new RunReader(run); version.next();) last = version.counter;
       this.#apply(run, true);
     });
-    this.#journal.noteLog({ first, last });
+    this.#journal.noteLog({ first, last, run });
   }
 
   /**

@@ -39,6 +39,8 @@ const STAYING_SHARE = 0.3;
 const ABSENCE_SHARE = 0.3;
 /** The share of the runs with the fault `delay` in which a server must catch up over a link with a long delay. */
 const LONG_DELAY = { share: 0.5, ms: 3000 };
+/** The share of the runs in which the journals are so small that writes wait for the store. */
+const SMALL_JOURNAL = { share: 0.1, bytes: 4000 };
 
 /** The system under test: servers of the eventually consistent store, and the clients of an experiment. */
 export class EventualSystem extends WatchedSystem<WatchedServers> implements System {
@@ -57,7 +59,9 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     const random = derivedRandom(seed, 'system');
     const late = faults.members === undefined ? [] : pickLateJoiners(random, nodes);
     const founders = nodes.filter((node) => !late.includes(node));
+    const isJournalSmall = derivedRandom(seed, 'journal').next() < SMALL_JOURNAL.share;
     const watched = new WatchedServers({
+      journalBytesMax: isJournalSmall ? SMALL_JOURNAL.bytes : undefined,
       ...world,
       founders,
       settings,

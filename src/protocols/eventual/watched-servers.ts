@@ -23,6 +23,8 @@ export interface WatchedServersOptions extends SimulatedWorld {
   readonly instruments?: readonly Instrument[];
   /** Whether {@link WatchedServers.restore} may be called. The servers then get {@link Starts}, as on several hosts. */
   readonly isCopied?: boolean;
+  /** The limit that the servers must keep. The simulated disks do not enforce it. */
+  readonly journalBytesMax?: number | undefined;
 }
 
 /** The records of a server's journal and store at one moment. */
@@ -55,6 +57,7 @@ export class WatchedServers extends WatchedWorld {
     settings = {},
     instruments = [],
     isCopied = false,
+    journalBytesMax,
     ...world
   }: WatchedServersOptions) {
     super();
@@ -63,6 +66,7 @@ export class WatchedServers extends WatchedWorld {
     const load = (context: ProgramContext) =>
       loadProgram(eventualProgram(settings), {
         ...context,
+        ...(journalBytesMax !== undefined && { journalBytesMax }),
         starts: isCopied ? this.#start(context.node) : undefined,
       });
     const program = instrumentedProgram(() => load, [...instruments, this.watch.instrument]);

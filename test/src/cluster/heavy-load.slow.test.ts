@@ -74,6 +74,27 @@ describe('a small journalBytesMax', () => {
       expect(actors[0]?.map(({ context }) => context)).to.deep.equal([value]);
     });
   }
+
+  it('slows down the clients and peers of an eventual server, instead of stopping it', async () => {
+    const ended: unknown[] = [];
+    await using cluster = await createCluster({
+      protocol: 'eventual',
+      nodes: 3,
+      journalBytesMax: 4 * 1024 ** 2,
+      onNodeEnded: (_, error) => void (error && ended.push(error)),
+    });
+    await cluster.disconnect(0, 2);
+    const rounds = Array.from({ length: 12 }, (_, round) => `${round}`.padEnd(20_000));
+    await Promise.all(
+      Array.from({ length: 32 }, async (_, writer) => {
+        const client = await cluster.client({ node: 2 * (writer % 2), ...wait });
+        for (const value of rounds) await client.put(`key ${writer}`, value);
+      }),
+    );
+    await cluster.stabilize();
+    const values = await Array.fromAsync(cluster.entries(1), ([, value]) => value === rounds.at(-1));
+    expect([ended, values]).to.deep.equal([[], Array(32).fill(true)]);
+  });
 });
 
 describe('Multi-Paxos with a log larger than one frame', () => {
