@@ -87,7 +87,7 @@ export class UserData {
     } catch (error) {
       if (!(error instanceof PackError)) throw error;
       const { message } = new PackError(options.pathOf(error.path), error.reason, error.cause);
-      throw new Error(message, { cause: error.cause });
+      throw Object.assign(new Error(message, { cause: error.cause }), { name: 'PackError' });
     }
     const size = patches?.size ?? bytes.byteLength;
     if (size > bytesMax) throw new RecordTooLargeError('record', size, bytesMax);

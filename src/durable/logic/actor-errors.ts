@@ -81,6 +81,20 @@ export function firstFailureOf(thrown: unknown): unknown {
   return cause;
 }
 
+/** The codes of these failures. An error of a getter or a codec has no code, but the name `PackError`. */
+const UNSTORED: readonly unknown[] = [
+  'SYNOD_DATA_LOSS',
+  'SYNOD_RECORD_TOO_LARGE',
+  'SYNOD_BAD_SERVICE_CALL',
+  'PackError',
+];
+
+/** Returns whether an actor, or one that it waited for, has failed because of a value. Its work may have succeeded. */
+export function isFailureToStore(thrown: unknown): boolean {
+  const { code, name } = Object(firstFailureOf(thrown));
+  return UNSTORED.includes(code ?? name);
+}
+
 /** The receiver of a request has no transition for the event in its current state, so it will never reply. */
 export class UnhandledRequestError extends SynodError {
   constructor(actor: string, isCancel = false) {

@@ -7,7 +7,7 @@ import {
   ActorEndedError,
   ActorFailedError,
   CancelledError,
-  firstFailureOf,
+  isFailureToStore,
   NoSuchActorError,
   UnhandledRequestError,
 } from './actor-errors.ts';
@@ -244,14 +244,10 @@ function settle(self: AnyActorRef, state: State, response: Response, success: 'r
   return { status: 'error', output: undefined, error: errorOf(response, state.target!) };
 }
 
-/** The errors of a target that could not store a value. Its work may have succeeded, and none of its own handlers has run. */
-const UNSTORED_CODES: readonly unknown[] = ['SYNOD_DATA_LOSS', 'SYNOD_RECORD_TOO_LARGE'];
-
-/** Fails the waiting actor too in that case, because its fallback could repeat the work. Returns whether it does. */
+/** Fails the waiting actor if its target could not store a value, because a fallback could repeat the work. Returns whether it does. */
 function failsWaiter(self: AnyActorRef, { kind, value }: Response, target: ActorKey): boolean {
   const gate = gates.get(self.system);
-  if (gate === undefined || kind !== 'failed') return false;
-  if (!UNSTORED_CODES.includes(Object(firstFailureOf(value)).code)) return false;
+  if (gate === undefined || kind !== 'failed' || !isFailureToStore(value)) return false;
   gate.functions.failMacrostep(new ActorFailedError(describe(target), value));
   return true;
 }

@@ -3,6 +3,7 @@ import type { CalleeRequest, CodeRequest, MessageRequest, ReceiveRequest, Reques
 import type { CallContext } from './scope.ts';
 import type { Result } from './step-log.ts';
 import type { StepName } from './types.ts';
+import type { Fingerprint } from './work/namesakes.ts';
 
 /** A step that the function has asked for. */
 export interface Call<Asked extends Request = Request> {
@@ -16,8 +17,7 @@ export interface Call<Asked extends Request = Request> {
   /** The message as it was at the time of the call, and the async context for the code of a step. */
   readonly message: unknown;
   readonly context: CallContext | undefined;
-  /** See `StoredStep.codeDigest`. */
-  readonly codeDigest: number | undefined;
+  readonly fingerprint: Fingerprint | undefined;
   readonly promise: CallPromise;
   settle(result: Result): void;
 }

@@ -1,6 +1,7 @@
 import type { AnyActorRef } from 'xstate';
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { StepOutcome } from '../actor-errors.ts';
+import { isFailureToStore } from '../actor-errors.ts';
 import { isProtected } from './call.ts';
 import { isWait } from './definition.ts';
 import { BlockedCancellationError } from './errors.ts';
@@ -244,7 +245,8 @@ function hasRunToEnd({ outcome, error, isInterrupted }: StoredStep): boolean {
 }
 
 function isEndOfCallee(error: unknown): boolean {
-  return codeOf(error) === 'SYNOD_CANCELLED' || codeOf(error) === 'SYNOD_ACTOR_FAILED';
+  if (codeOf(error) === 'SYNOD_ACTOR_FAILED') return !isFailureToStore(error);
+  return codeOf(error) === 'SYNOD_CANCELLED';
 }
 
 function codeOf(error: unknown): string | undefined {

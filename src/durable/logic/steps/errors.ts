@@ -4,7 +4,6 @@ import { describeFailure, describeThrown } from '../thrown.ts';
 import { describeCall, labelOf } from './definition.ts';
 import type { Entry } from './step-log.ts';
 import type { StepName } from './types.ts';
-import type { Shift } from './work/namesakes.ts';
 
 export class TooManyStepsError extends SynodError {
   constructor(stepsMax: number) {
@@ -71,11 +70,11 @@ export class StepsChangedError extends SynodError {
 
 /** A step would run again under another number, or get the result of another step. */
 export class StepsShiftedError extends SynodError {
-  constructor(name: string, { from, to }: Shift) {
+  constructor(name: string, stored: StepName) {
     super(
       'SYNOD_STEPS_CHANGED',
-      `the function '${name}' has the code of the stored ${describeCall(from)} in the ${describeCall(to)}. ` +
-        'Steps with one name and id are told apart by their order, which has changed. Give an inserted step its own name or id. ' +
+      `the function '${name}' has another call in the place of the stored ${describeCall(stored)}. ` +
+        'Calls with one name and id are told apart by their order, which seems to have changed. Give a new call its own name or id. ' +
         'To keep the old code for this run, raise the version and list the old function in `previous`',
     );
   }

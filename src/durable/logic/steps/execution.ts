@@ -56,7 +56,7 @@ export class Execution {
   /** The keys of the stored entries that the function has yet to ask for. */
   readonly ahead: Set<string>;
   readonly insertions: Insertions;
-  readonly namesakes: Namesakes = new Namesakes();
+  readonly namesakes: Namesakes;
   /** The calls and the answers that the log has yet to take note of. */
   calls: Call[] = [];
   readonly answers: StoredAnswer[] = [];
@@ -115,6 +115,7 @@ export class Execution {
     this.isReplaying = log.size > 0;
     this.#hasNewPath = environment.isRetried && !wasCutShort(log);
     this.ahead = log.requiredKeys();
+    this.namesakes = new Namesakes(environment.definition);
     this.insertions = new Insertions(log, this.ahead);
   }
 
@@ -368,8 +369,6 @@ export class Execution {
     const isFinished = hasResult(stored);
     const message = isFinished ? undefined : this.#messageOf(request);
     const context = isFinished || request.kind !== 'step' ? undefined : captureContext();
-    const mayHaveNamesakes = request.kind === 'step' && this.#environment.definition.job === undefined;
-    const codeDigest = mayHaveNamesakes ? this.namesakes.note(step, request.run, stored) : undefined;
     const call: Call = {
       key,
       step,
@@ -378,7 +377,7 @@ export class Execution {
       isReplayed: isFinished,
       message,
       context,
-      codeDigest,
+      fingerprint: this.namesakes.note(step, request.content, stored),
       promise: promise as CallPromise,
       settle,
     };

@@ -93,8 +93,8 @@ export class Progress {
     const isNewCode = this.#earlierCode !== this.#environment.definition.signature;
     if (isLoading && isNewCode && !this.execution.hasStarted) yield* this.#adapt();
     const execution = yield* this.#catchUp(isLoading);
-    const { shift } = execution.namesakes;
-    if (shift !== undefined) throw new StepsShiftedError(this.#registrar.functionName, shift);
+    const { shifted } = execution.namesakes;
+    if (shifted !== undefined) throw new StepsShiftedError(this.#registrar.functionName, shifted);
     const held = this.#needsCheck ? new Set(this.#check(isLoading)) : undefined;
     const hasThrownOnEvent = this.#updateThrownEvent(early);
     // The calls that the event has caused never start, and the function would not reach them again after a skip.

@@ -35,6 +35,8 @@ interface AnyRequest {
   readonly options: (WaitingOptions & CancellableOptions) | undefined;
   /** The value to send, and its name in warnings. `input` and `effect` receive a copy from the time of the call. */
   readonly message?: { readonly subject: string; readonly value: unknown };
+  /** Tells the call from others with its name: its code, or else its target and the type of its event. */
+  readonly content?: unknown;
   /** When a wait ends by itself. */
   readonly until?: number | Date | CronDelay | undefined;
 }
@@ -173,7 +175,7 @@ export function methodsFor(
       checkOption(NAME, name, 'name');
       checkOption(CODE, run, 'code');
       checkOptions(STEP_OPTIONS, options);
-      return ask(name, { kind: 'step', options, run, policy: policyOf(options) });
+      return ask(name, { kind: 'step', options, run, content: run, policy: policyOf(options) });
     },
     sleep(name, until, options) {
       checkOption(NAME, name, 'name');
@@ -190,7 +192,14 @@ export function methodsFor(
         checkOption(VERDICT, verdict, 'the result of where');
         return Boolean(verdict);
       };
-      return ask(name, { kind: 'receive', options, until: timeoutMs, types: [type].flat(), accepts });
+      return ask(name, {
+        kind: 'receive',
+        options,
+        until: timeoutMs,
+        types: [type].flat(),
+        content: type,
+        accepts,
+      });
     },
     send(name, to, event, options) {
       checkOption(NAME, name, 'name');
@@ -198,7 +207,13 @@ export function methodsFor(
       checkOption(AN_EVENT, event, 'event');
       checkOptions(NAME_OPTIONS, options);
       const effect: MessageRequest['effect'] = (_, copy) => to.send(copy as typeof event);
-      return ask(name, { kind: 'send', options, message: { subject: 'event', value: event }, effect });
+      return ask(name, {
+        kind: 'send',
+        options,
+        content: [to.machine, to.id, event.type],
+        message: { subject: 'event', value: event },
+        effect,
+      });
     },
     start(name, machine, options) {
       checkOption(NAME, name, 'name');
@@ -208,6 +223,7 @@ export function methodsFor(
       checkOption(flag, cancellable, 'cancellable');
       return ask(name, {
         kind: 'start',
+        content: machine,
         options: { added, cancellable },
         message: { subject: 'input', value: input },
         effect: (self, copy) => startActor(self, machine, { ...others, input: copy }),
@@ -224,6 +240,7 @@ export function methodsFor(
       return ask(name, {
         kind: 'call',
         options,
+        content: machine,
         message: { subject: 'input', value: options?.input },
         input,
       });
@@ -233,12 +250,18 @@ export function methodsFor(
       checkOption(AN_EVENT, event, 'event');
       checkOptions(WAITING_OPTIONS, options);
       const input: ActorRequest['input'] = (copy) => ({ to, event: copy });
-      return ask(name, { kind: 'request', options, message: { subject: 'event', value: event }, input });
+      return ask(name, {
+        kind: 'request',
+        options,
+        content: [to?.machine, to?.id, event.type],
+        message: { subject: 'event', value: event },
+        input,
+      });
     },
     output(name, to, options) {
       checkOption(NAME, name, 'name');
       checkOptions(WAITING_OPTIONS, options);
-      return ask(name, { kind: 'output', options, input: () => ({ to }) });
+      return ask(name, { kind: 'output', options, content: [to?.machine, to?.id], input: () => ({ to }) });
     },
     reply: replying(reply),
     replyWithError: replying(replyWithError),

@@ -90,7 +90,7 @@ export class StepRegistrar {
 
   /** A step that starts again keeps its idempotency key and its callee. */
   #addRunning(call: Call, execution: Execution): void {
-    const { key, step, codeDigest } = call;
+    const { key, step, fingerprint } = call;
     const { until } = call.request;
     this.#reserveRoom(call, execution);
     const startedAt = this.#nowMs();
@@ -112,7 +112,7 @@ export class StepRegistrar {
       child,
       ...(isInsertion && { insertedAtOrder: execution.insertions.orderAtStart }),
       ...(keyDigest !== undefined && { keyDigest }),
-      ...(codeDigest !== undefined && { codeDigest }),
+      ...fingerprint,
       ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
       ...(stored?.callee && { callee: stored.callee }),
       ...(stored?.kept && { kept: stored.kept }),

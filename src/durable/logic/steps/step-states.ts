@@ -24,10 +24,9 @@ import type { StoredStep } from './types.ts';
 type Fields<Name extends keyof StoredStep> = Pick<StoredStep, Name>;
 type Without<Name extends keyof StoredStep> = { readonly [Absent in Name]?: never };
 
-type AttemptField =
-  'idempotencyKey' | 'keyDigest' | 'codeDigest' | 'attempts' | 'interruptions' | 'lastError';
+type AttemptField = 'idempotencyKey' | 'keyDigest' | 'attempts' | 'interruptions' | 'lastError';
 type CalleeField = 'callee' | 'kept' | 'isHandled';
-type DeployField = 'insertedAtOrder' | 'isDetached' | 'isAhead';
+type DeployField = 'codeDigest' | 'namesakes' | 'insertedAtOrder' | 'isDetached' | 'isAhead';
 
 /** Runs the user's code in attempts. */
 interface CodeKind extends Fields<AttemptField>, Without<CalleeField | 'dueAt'> {

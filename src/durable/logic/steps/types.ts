@@ -349,8 +349,10 @@ export interface StoredStep extends StepName {
   readonly idempotencyKey?: string;
   /** The last part of the key of a running step, unless that derives from `child`. */
   readonly keyDigest?: string;
-  /** A checksum of the text of a step's code when the step started. Jobs and older data lack it. */
+  /** A checksum of the text of a step's code, or of the target and the event type of another call. Jobs and older data lack it. */
   readonly codeDigest?: number;
+  /** How many calls with this name the text of the function had when the step started, if there were several. */
+  readonly namesakes?: number;
   /** The actor of a `call` that has begun. That call never starts another. */
   readonly callee?: readonly [machine: string, id: string];
   /** Set while the function owns the callee of a call that has failed. */

@@ -3,6 +3,7 @@ import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation, isCancel } from '../../data/event-type.ts';
 import { recoverFormat4Failure } from '../../data/migrations/format-4-actors.ts';
 import type { Retry } from '../../data/stored-entry.ts';
+import { isFailureToStore } from '../../logic/actor-errors.ts';
 import { isResponse, requesterOf } from '../../logic/responses.ts';
 import { isRejection } from '../../logic/retry/attempt.ts';
 import { isInvocationPath, keyOf, namesOf, uniqueName } from '../../messages/addresses.ts';
@@ -103,6 +104,11 @@ export function beginRetry(
   const responses = [...selectResponses(actor, [...heldResponses, ...keptResponses])];
   const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
   const later = responses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
+  // The callee's work may have succeeded. Without its output, an overdue deadline could compensate for that work.
+  const hasOutput =
+    later !== undefined && isEnd(later) && (later.isCancelled || !isProvisional(actor, later));
+  if (!isSkipping && !hasOutput && isReplaceable && awaitsUnstoredOutput(actor, failedOperation))
+    return { kind: 'failed', error: record.error };
   const failed = later ?? failedOperation;
   if (record.snapshot === undefined && failed === undefined) return { kind: 'noInput' };
   if (record.snapshot === undefined && isSkipping) return { kind: 'noSnapshot' };
@@ -133,6 +139,11 @@ export function beginRetry(
   actor.mailbox.noteProcessed(entry);
   clearFailure(directory, actor);
   return undefined;
+}
+
+function awaitsUnstoredOutput(actor: ManagedActor, failed: EndOperation): boolean {
+  if (failed.kind !== 'error' || linkOf(actor, failed.path)?.isForOutput !== true) return false;
+  return isFailureToStore(Object(eventOfOperation(failed)).value);
 }
 
 /** Returns the reply to the retry of an actor that has not failed. */

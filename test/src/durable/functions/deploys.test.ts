@@ -61,14 +61,14 @@ describe('a deploy that changes steps with the same name', () => {
   }
 
   for (const [edit, receivers, shift] of [
-    ['inserts one', ['legal', 'customer', 'warehouse'], "step 'notify' in the step 'notify#2'"],
-    ['removes one', ['warehouse', 'carrier'], "step 'notify#2' in the step 'notify'"],
-    ['swaps them', ['warehouse', 'customer'], "step 'notify' in the step 'notify#2'"],
+    ['inserts one', ['legal', 'customer', 'warehouse'], 'notify'],
+    ['removes one', ['warehouse', 'carrier'], 'notify#2'],
+    ['swaps them', ['warehouse', 'customer'], 'notify'],
   ] as const)
     it(`strands the run if it ${edit}, until a rollback`, async () => {
       const { deploy, notifies, whyStranded, output, ran } = await notifying();
       await deploy(notifies(...receivers));
-      expect(await whyStranded()).to.contain(`has the code of the stored ${shift}`);
+      expect(await whyStranded()).to.contain(`in the place of the stored step '${shift}'`);
       await deploy(notifies('customer', 'warehouse'));
       await output();
       expect(ran).to.deep.equal(['warehouse']);
@@ -77,9 +77,48 @@ describe('a deploy that changes steps with the same name', () => {
   it('strands the run before it repeats a running step behind an inserted one', async () => {
     const { deploy, notifies, whyStranded, ran } = await notifying();
     await deploy(notifies('customer', 'legal', 'warehouse'));
-    expect(await whyStranded()).to.contain("step 'notify#2' in the step 'notify#3'");
+    expect(await whyStranded()).to.contain("in the place of the stored step 'notify#2'");
     expect(ran).to.not.include('warehouse');
   });
+
+  const charge = createMachine({});
+  const toCharge: Body = ({ call }) => call('run', 'charge');
+  for (const [edit, before, after] of [
+    [
+      'removes a step whose successor has not started',
+      async ({ step }) => [await step('mail', never), await step('mail', () => 'second')],
+      async ({ step }) => [await step('mail', () => 'second')],
+    ],
+    [
+      'inserts a call',
+      toCharge,
+      async ({ call }) => [await call('run', 'fraud'), await call('run', 'charge')],
+    ],
+    [
+      'inserts a message',
+      async ({ send, self, step }) => [await send('tell', self, { type: 'old' }), await step('wait', never)],
+      async ({ send, self }) => [
+        await send('tell', self, { type: 'new' }),
+        await send('tell', self, { type: 'old' }),
+      ],
+    ],
+    [
+      'inserts a receive',
+      ({ receive }) => receive('wait', { type: 'go' }),
+      async ({ receive }) => [
+        await receive('wait', { type: 'approve' }),
+        await receive('wait', { type: 'go' }),
+      ],
+    ],
+  ] satisfies [string, Body, Body][])
+    it(`strands the run at once if it ${edit}`, async () => {
+      const { system, whyStranded } = await started(never as never, {
+        machines: { run: fromSteps(before), charge },
+      });
+      await system.deploy({ machines: { run: fromSteps(after), charge, fraud: charge } });
+      await system.advance(0);
+      expect(await whyStranded()).to.contain('has another call in the place of');
+    });
 
   it('continues the run if it only edits their code, or adds one at the end', async () => {
     const { deploy, notifies, output, ran } = await notifying();

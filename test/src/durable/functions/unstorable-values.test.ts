@@ -47,9 +47,9 @@ const codesOf = (failures: Any[]): string[] => failures.map(({ code }) => code);
 
 describe('a callee whose result cannot be stored', () => {
   /** Starts a function that calls a job through another function. Both have a fallback. */
-  async function chain(options: object = {}) {
+  async function chain(options: object = {}, unstorable: unknown = new Money()) {
     const effects: string[] = [];
-    let result: unknown = new Money();
+    let result = unstorable;
     const callWithFallback =
       (callee: string): Body =>
       ({ call, step }) =>
@@ -73,16 +73,58 @@ describe('a callee whose result cannot be stored', () => {
       expect((await actor.describe()).error).to.include({ code: 'SYNOD_ACTOR_FAILED' });
       await system.crash();
       fix();
-      expect(await system.retry({ status: 'error' })).to.deep.equal({ retried: 3, failed: 0 });
+      for (const _ of ['charge', 'payment', 'run']) {
+        await system.retry({ status: 'error' });
+        await system.advance(1000);
+      }
       expect(await output()).to.equal(900);
       expect([effects.length, new Set(effects).size]).to.deep.equal([2, 1]);
     });
 
-  it('fails a caller again that is retried first, and lets a skip continue without the output', async () => {
-    const { system, actor, effects, output } = await chain();
+  it('fails its callers if a getter of the result throws', async () => {
+    const { actor, effects } = await chain({}, UNREADABLE);
+    expect([(await actor.describe()).status, effects.length]).to.deep.equal(['error', 1]);
+  });
+
+  it('passes its output to a caller whose deadline has passed in the meantime', async () => {
+    let result: unknown = new Money();
+    const charge = fromSteps(async ({ step, sleep }) => {
+      await step('charge', () => result);
+      await sleep('settle', 100);
+      return 'charged';
+    });
+    const { system, actor, output } = await started(
+      ({ call, sleep }) => Promise.race([call('charge', 'charge', { id: '1' }), sleep('deadline', 1000)]),
+      { machines: { charge } },
+    );
+    await system.advance(60_000);
+    result = 900;
+    await system.get('charge', '1').retry();
+    expect(await codeOf(actor.retry())).to.equal('SYNOD_ACTOR_FAILED');
+    await system.advance(200);
     await actor.retry();
-    await system.advance(1000);
-    expect((await actor.describe()).status).to.equal('error');
+    expect(await output()).to.equal('charged');
+  });
+
+  it('has an unknown outcome for a caller that has cancelled it', async () => {
+    const charge = fromSteps(async ({ step, sleep }) => {
+      await sleep('wait', 1000, { cancellable: false }).then(() =>
+        step('charge', () => new Money(), { cancellable: false }),
+      );
+    });
+    const { system, actor, output } = await started(
+      ({ call }) => call('charge', 'charge').catch(({ outcome }) => outcome),
+      { machines: { charge } },
+    );
+    await actor.cancel();
+    await system.advance(2000);
+    expect(await output()).to.equal('unknown');
+  });
+
+  it('lets only a skip continue its caller once it is deleted', async () => {
+    const { system, actor, effects, output } = await chain();
+    await system.get('payment', '1').delete();
+    expect(await codeOf(actor.retry())).to.equal('SYNOD_ACTOR_FAILED');
     await actor.retry({ skip: true });
     expect([await output(), effects.length]).to.deep.equal([undefined, 1]);
   });
@@ -99,6 +141,7 @@ describe('a callee whose result cannot be stored', () => {
             onDone: 'paid',
             onError: 'declined',
           },
+          after: { 500: 'declined' },
         },
         paid: {},
         declined: {},
@@ -115,8 +158,8 @@ describe('a callee whose result cannot be stored', () => {
     expect(await actor.describe()).to.include({ status: 'error', value: 'paying' });
     result = 900;
     await system.get('charge', '1').retry();
-    await actor.retry();
     await system.advance(1000);
+    await actor.retry();
     expect((await actor.getSnapshot()).value).to.equal('paid');
   });
 });

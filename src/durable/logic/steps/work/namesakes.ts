@@ -1,43 +1,60 @@
 import { crc32 } from 'node:zlib';
+import type { FunctionCode } from '../definition.ts';
 import { keyOf } from '../step-log.ts';
 import type { StepName, StoredStep } from '../types.ts';
 
-/** A stored step whose code now belongs to another step with the same name and id. */
-export interface Shift {
-  readonly from: StepName;
-  readonly to: StepName;
+/** What a step stores to be told from others with its name. */
+export type Fingerprint = Pick<StoredStep, 'codeDigest' | 'namesakes'>;
+
+/** For each function, how often its text passes each string literal as the first of several arguments. */
+const literalCounts = new WeakMap<object, ReadonlyMap<string, number>>();
+
+function countLiteral(run: object, name: string): number {
+  const counts = literalCounts.getOrInsertComputed(run, () => {
+    const literals = Array.from(String(run).matchAll(/\(\s*(['"`])(.+?)\1\s*,/g), (match) => match[2]!);
+    return new Map(Array.from(Map.groupBy(literals, String), ([literal, { length }]) => [literal, length]));
+  });
+  return counts.get(name) ?? 0;
 }
 
 /**
- * Detects that a deploy has shifted the numbers of steps that share a name and an id. To the log, such a shift looks like
- * an edit of their code. But after an edit, the old code is gone, whereas after a shift, it has another number.
+ * Detects that a deploy has shifted the numbers of calls that share a name and an id. To the log, such a shift looks like an
+ * edit of their code. It is taken for a shift if the old code has another number now, or if the function has more or fewer
+ * calls with that name in its text.
  */
 export class Namesakes {
-  /** The first shift. */
-  shift: Shift | undefined;
+  /** The first stored step that has moved. */
+  shifted: StepName | undefined;
+  readonly #definition: FunctionCode;
   /** The stored steps whose calls have other code now, by their name, their id and their stored code. */
   readonly #departed = new Map<string, StepName>();
-  /** The calls that have replaced the code of a stored step, by their name, their id and their code. */
-  readonly #arrived = new Map<string, StepName>();
+  /** The same for the code that has replaced theirs. */
+  readonly #arrived = new Set<string>();
 
-  /** Returns the `codeDigest` of a call. It covers the text of the code, but not the variables that the code reads. */
-  note(step: StepName, run: unknown, stored: StoredStep | undefined): number {
-    const codeDigest = crc32(String(run)) | 0;
-    this.#compare(step, codeDigest, stored);
-    return codeDigest;
+  constructor(definition: FunctionCode) {
+    this.#definition = definition;
   }
 
-  #compare(step: StepName, codeDigest: number, stored: StoredStep | undefined): void {
-    const isUnchanged = stored === undefined ? this.#departed.size === 0 : stored.codeDigest === codeDigest;
+  /** @param content See `AnyRequest.content`. The text of code does not show the variables that the code reads. */
+  note(step: StepName, content: unknown, stored: StoredStep | undefined): Fingerprint | undefined {
+    const { job, run } = this.#definition;
+    if (job !== undefined || content === undefined) return undefined;
+    const codeDigest = crc32(String(content)) | 0;
+    const namesakes = Math.max(1, countLiteral(run, step.name));
     // Older data lacks the digest.
-    if (isUnchanged || (stored !== undefined && stored.codeDigest === undefined)) return;
+    const isEdited = stored?.codeDigest !== undefined && stored.codeDigest !== codeDigest;
+    if (isEdited && namesakes !== (stored.namesakes ?? 1)) this.shifted ??= step;
+    if (isEdited || (stored === undefined && this.#departed.size > 0))
+      this.#compare(step, codeDigest, stored?.codeDigest);
+    return namesakes === 1 ? { codeDigest } : { codeDigest, namesakes };
+  }
+
+  #compare(step: StepName, codeDigest: number, storedDigest: number | undefined): void {
     const family = keyOf({ ...step, number: 1 });
-    const from = this.#departed.get(`${codeDigest} ${family}`);
-    if (from !== undefined) this.shift ??= { from, to: step };
-    if (stored === undefined) return;
-    const to = this.#arrived.get(`${stored.codeDigest} ${family}`);
-    if (to !== undefined) this.shift ??= { from: step, to };
-    this.#departed.set(`${stored.codeDigest} ${family}`, step);
-    this.#arrived.set(`${codeDigest} ${family}`, step);
+    this.shifted ??= this.#departed.get(`${codeDigest} ${family}`);
+    if (storedDigest === undefined) return;
+    if (this.#arrived.has(`${storedDigest} ${family}`)) this.shifted ??= step;
+    this.#departed.set(`${storedDigest} ${family}`, step);
+    this.#arrived.add(`${codeDigest} ${family}`);
   }
 }
