@@ -19,13 +19,6 @@ export class BadScenarioError extends SynodError {
   }
 }
 
-/** A warning about a script without commands, which may not have been saved. */
-export class EmptyScriptError extends SynodError {
-  constructor(file: string) {
-    super('SYNOD_EMPTY_SCRIPT', `${file}: the script contains no commands`);
-  }
-}
-
 /** Thrown when a command of a valid script fails at run time. */
 export class ScenarioFailedError extends SynodError {
   constructor(file: string, line: number, cause: unknown) {

@@ -6,7 +6,6 @@
  */
 
 import { dirname, resolve } from 'node:path';
-import type { SynodError } from '../../../actors/support/errors.ts';
 import { looksLikePath, moduleExists, moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { linesOf } from '../../support/text.ts';
@@ -14,7 +13,7 @@ import { CLUSTER_PROTOCOL_NAMES, type ClusterProtocolName, nameOfChoice } from '
 import type { ProtocolKind } from './actions.ts';
 import { openChatCluster } from './chat/chat-cluster.ts';
 import { chatGrammar } from './chat/chat-grammar.ts';
-import { BadScenarioError, EmptyScriptError, type Mistake } from './errors.ts';
+import { BadScenarioError, type Mistake } from './errors.ts';
 import { EVENTUAL_COMMANDS, eventualGrammar } from './eventual/eventual-grammar.ts';
 import { openStore } from './eventual/eventual-run.ts';
 import type { AnyGrammar } from './grammar.ts';
@@ -35,8 +34,6 @@ export interface Scenario {
   readonly script: Script;
   /** Set by the directive `# simulator: seed N`. The script then always runs in the simulator. */
   readonly seed: number | undefined;
-  /** Warnings about the script. `run` passes them to `warn`. */
-  readonly warnings: readonly SynodError[];
   /**
    * Runs the script on its own cluster, which is closed before the promise settles. @throws
    * ScenarioFailedError if a command fails.
@@ -78,27 +75,29 @@ const DEFAULT_PROTOCOL = 'paxos';
 /**
  * Parses and validates a script. The protocol is taken from the `protocol` argument, then from a `# protocol:
  * NAME` directive before the first command, and otherwise inferred from the first command.
- * @throws BadScenarioError listing every invalid line.
+ * @throws BadScenarioError listing every invalid line, or if the script has no commands.
  */
 export function parseScenario(file: string, content: string, protocol?: string): Scenario {
   const { protocol: chosen, grammar, doubts } = dialectOf(file, content, protocol);
   const script = parseScript(grammar, file, content, doubts);
   const seed = seedOf(file, content);
-  const warnings = commandLines(content).length === 0 ? [new EmptyScriptError(file)] : [];
+  if (commandLines(content).length === 0) {
+    const what =
+      'the script is empty: it contains no commands. Check that this is the right file, and that it was saved';
+    throw new BadScenarioError(file, [{ line: undefined, what }]);
+  }
   return {
     file,
     protocol: chosen,
     kind: grammar.protocol,
     script,
     seed,
-    warnings,
     async run(options) {
       if (seed !== undefined && (options.hosts || options.trace !== undefined)) {
         const what =
           'it runs in the simulator, which rules out --hosts, --on and --trace. Omit that option, or the line "# simulator"';
         throw new BadScenarioError(file, [{ line: undefined, what }]);
       }
-      for (const warning of warnings) options.warn?.(warning);
       return runScript(script, file, { seed, ...options });
     },
   };

@@ -8,6 +8,7 @@ import { excerpt, shellQuoted } from '../../support/text.ts';
 import type { ProtocolKind } from '../scenario/actions.ts';
 import { compareLines, expectedLines } from '../scenario/compare.ts';
 import { LineError } from '../scenario/errors.ts';
+import { commandLines } from '../scenario/parse.ts';
 import { dialectOf, parseScenario, type Scenario } from '../scenario/scenario.ts';
 import { ScriptWriter, type TypedCommand } from './script-writer.ts';
 import type { LineContext } from './shell.ts';
@@ -66,6 +67,8 @@ export class CommandRecording {
         'there are more than 100,000 commands, or more than 32 MiB of them. Write a script instead',
       );
     const { script, omissions } = this.#scriptFor(file);
+    if (commandLines(script).length === 0)
+      throw new NotSavedError('a script can repeat none of these commands. Type others, and save again');
     const scenario = parseScenario(file, script);
     note('running the scenario on a new, empty cluster');
     const output = (await outputOf(scenario, signal)).map((line) => `${inert(line)}\n`).join('');

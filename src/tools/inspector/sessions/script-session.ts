@@ -41,13 +41,13 @@ export async function scriptSession(
 }
 
 async function play(
-  { file, script, warnings, seed = DEFAULT_SEED }: Scenario,
+  { file, script, seed = DEFAULT_SEED }: Scenario,
   narration: ReturnType<typeof narrationOf>,
   trace: (record: HistoryRecord) => void,
 ): Promise<Simulation> {
   const simulator = new ScriptSimulator(seed, trace);
   const ending = new AbortController();
-  const printed = warnings.map(({ message }) => message);
+  const printed: string[] = [];
   let paragraphs: readonly string[] = [];
   /** The number of the running command. It is negative, because the viewer's orders count from 1. */
   let order = 0;

@@ -214,7 +214,8 @@ describe('a script in the inspector', () => {
 
   it('is rejected with its mistake', async () => {
     for (const [script, mistake] of [
-      ['# nothing', 'starts no node'],
+      ['# nothing', 'the script is empty'],
+      ['# protocol: eventual\nstabilize', 'starts no node'],
       ['# simulator: seed one\nstart 1 1', 'a:1: write "# simulator: seed 1"'],
       ['start 1 1\n# simulator: seed 1', 'before the first command'],
       ['start 2 1\ncrashBefore 0 appendEntries', 'Use one of p1a'],

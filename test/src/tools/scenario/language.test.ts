@@ -42,7 +42,6 @@ describe('a directive', () => {
   it('may end with a comment', () => {
     expect(parseScenario('a', '# protocol: raft # the simpler one\nstart 1 0')).to.deep.include({
       protocol: 'raft',
-      warnings: [],
     });
   });
 

@@ -14,10 +14,6 @@ function mistakes(content: string, protocol?: string): string[] {
   }
 }
 
-function warnings(content: string): string[] {
-  return parseScenario('f', content).warnings.map(({ message }) => message);
-}
-
 describe('script parser', () => {
   it('skips blank lines and comments but counts them in line numbers', () => {
     expect(commandLines('# a\n\n start 3 1 \n  # b\nallClear')).to.deep.equal([
@@ -116,8 +112,9 @@ describe('script parser', () => {
     expect(mistakes('start three 1\ncrashServer 2')).to.have.length(1);
   });
 
-  it('accepts a script without commands', () => {
-    expect(mistakes('# nothing\n')).to.deep.equal([]);
+  it('rejects a script without commands', () => {
+    for (const content of ['', '# nothing\n'])
+      expect(mistakes(content).join()).to.match(/^f: the script is empty/);
   });
 });
 
@@ -137,7 +134,7 @@ describe('protocol selection', () => {
   for (const heading of ['# Protocol: raft', '#protocol:RAFT', '# protocol raft', '## PROTOCOL = Raft ']) {
     it(`accepts the directive spelling ${heading}`, () => {
       expect(parseScenario('f', `\uFEFF${heading}\r\nstart 3 1`).protocol).to.equal('raft');
-      expect(warnings(`${heading}\nstart 3 1`)).to.deep.equal([]);
+      expect(mistakes(`${heading}\nstart 3 1`)).to.deep.equal([]);
     });
   }
 
@@ -165,7 +162,7 @@ describe('protocol selection', () => {
 
   it('accepts ordinary comments', () => {
     for (const comment of ['protocol messages count', 'a raft', 'protocol', 'note: raft', 'see the protocol'])
-      expect(warnings(`# ${comment}\nstart 3 1`)).to.deep.equal([]);
+      expect(mistakes(`# ${comment}\nstart 3 1`)).to.deep.equal([]);
   });
 
   it('ignores a protocol directive after the first command', () => {
@@ -176,10 +173,6 @@ describe('protocol selection', () => {
     expect(parseScenario('f', '# protocol: pigeons\nstart 3 1', 'paxos').protocol).to.equal('paxos');
     expect(mistakes('start 3 1', 'pigeons')[0]).to.match(/unknown protocol "pigeons"/);
   });
-});
-
-it('warns about a script without commands', () => {
-  expect(warnings('# later')).to.deep.equal(['f: the script contains no commands']);
 });
 
 describe('coordinator directive', () => {

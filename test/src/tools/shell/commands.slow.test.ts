@@ -157,7 +157,7 @@ describe('the commands of the table', () => {
       const actions = ACTIONS.filter(({ scripts }) => scripts.includes(protocol));
       await expectHelp(type, [...actions, ...ACTIONS.slice(-3)]);
       const lines = await runExamples(type, actions, master.language.names);
-      expect(parseScenario('a.test', [...opening, ...lines].join('\n')).warnings).to.deep.equal([]);
+      expect(() => parseScenario('a.test', [...opening, ...lines].join('\n'))).to.not.throw();
     });
   }
 
