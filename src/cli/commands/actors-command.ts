@@ -9,7 +9,7 @@ import {
   checkActors,
 } from '../../durable/stored/check-actors.ts';
 import { openStoredActors } from '../../durable/stored/stored-actors.ts';
-import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
 import { jsonLine } from '../../tools/inspector/http.ts';
 import { addChangeCommands } from '../actors/change-commands.ts';
@@ -90,7 +90,8 @@ async function check(options: CheckArguments, { env }: Terminal): Promise<number
       signal,
     });
     writeOut(options.json ? jsonLine(report) : actorsReport(report));
-    return report.stranded === 0 ? EXIT_OK : EXIT_FAILED;
+    if (report.stranded > 0) return EXIT_FAILED;
+    return report.undecided === 0 ? EXIT_OK : EXIT_UNKNOWN;
   });
 }
 

@@ -178,7 +178,7 @@ describe('faulty durable functions on threads', () => {
     await orders.fill();
     const { status, stdout } = await orders.check(undefined);
     expect(stdout).to.contain('--no-provide').and.contain('0 stranded, 0 changed, 0 unchanged, 1 undecided');
-    expect(status).to.equal(0);
+    expect(status).to.equal(3);
   });
 
   it('counts the runs that need each entry of `previous`', async () => {
