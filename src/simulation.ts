@@ -50,6 +50,7 @@ export {
   HistoryRecorder,
   type HistorySource,
   type HistoryVerdict,
+  type InitializedModel,
   type LinearizabilityAnomaly,
   type ModelCall,
   type ModelOutcome,

@@ -9,18 +9,19 @@ import type { Members } from '../cluster/network/network-options.ts';
 import { connectProgram } from '../cluster/programs/connect-program.ts';
 import type { ProgramCluster } from '../cluster/programs/program-cluster.ts';
 import type { Testbed } from '../cluster/testbed/testbed.ts';
-import { EXIT_OK, interruptible, UsageError } from '../support/exit-status.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../support/exit-status.ts';
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.ts';
 import { drawPlot } from '../tools/bench/plot.ts';
 import { FaultScript } from '../tools/bench/programs/fault-script.ts';
 import type { ProgramResults } from '../tools/bench/programs/program-bench.ts';
 import { ProgramBench } from '../tools/bench/programs/program-bench.ts';
 import type { History } from '../tools/checks/history.ts';
+import { isCustomModel } from '../tools/checks/linearizability/custom-model.ts';
 import {
   checkContinuedHistory,
   checkLinearizability,
 } from '../tools/checks/linearizability/linearizability.ts';
-import type { SequentialModel } from '../tools/checks/linearizability/sequential-models.ts';
+import { partsOfModel, type SequentialModel } from '../tools/checks/linearizability/sequential-models.ts';
 import { clusterOptionsIn } from '../tools/scenario/open-cluster.ts';
 import { rejectOnAbort } from '../tools/scenario/run-script.ts';
 import { CLIENTS_DEFAULT } from '../tools/simulation/experiment-defaults.ts';
@@ -113,17 +114,23 @@ export async function benchModule(url: string, options: ModuleBenchArguments): P
     return EXIT_OK;
   });
   if (status !== EXIT_OK || results === undefined) return status;
-  const { rows, faultRows, notes, history } = results;
+  const { completed, rows, faultRows, notes, history } = results;
   writeOut(
     options.json
       ? [...rows, ...faultRows].map((row) => `${JSON.stringify(row)}\n`).join('')
       : drawRates(rows) + drawFaults(faultRows),
   );
   for (const line of notes) note(line);
+  const { model } = definition;
+  const isUnused = completed === 0 && history.operations.length === 0;
   // The check blocks the thread, so Ctrl-C stops it only while no handler is installed.
-  const verdictStatus = definition.model === undefined ? EXIT_OK : check(history, definition.model, options);
+  const verdictStatus = model === undefined || isUnused ? EXIT_OK : check(history, model, options);
   if (options.plot !== undefined) writeFileSync(options.plot, drawPlot(rows));
-  return verdictStatus;
+  if (completed > 0 || verdictStatus === EXIT_FAILED) return verdictStatus;
+  note(
+    'undecided: no operation has completed, so the run shows nothing about the protocol. Check it with `synod simulate`, or increase --seconds',
+  );
+  return EXIT_UNKNOWN;
 }
 
 async function measure(
@@ -192,7 +199,7 @@ function check(
   note(`checking that ${length} operations are linearizable`);
   const checkHistory = connect === undefined ? checkLinearizability : checkContinuedHistory;
   const findings = checkHistory(history, model, { clock: realClock, timeLimitMs: timeLimit });
-  const name = typeof model === 'string' ? model : 'custom';
+  const name = isCustomModel(model) ? 'custom' : partsOfModel(model).name;
   writeOut(json ? `${JSON.stringify(findingsReport(history, name, findings))}\n` : drawFindings(findings));
   if (findings.verdict === 'violated' && connect !== undefined)
     note(

@@ -7,7 +7,7 @@ export const EXIT_FAILED = 1;
 /** A script, a history or an argument is invalid. */
 export const EXIT_BAD_INPUT = 2;
 
-/** The check ran out of time or memory before it reached a verdict. */
+/** The check is undecided: it ran out of time or memory, or had nothing to judge. */
 export const EXIT_UNKNOWN = 3;
 
 /** Thrown when command-line arguments are invalid or conflict. */

@@ -7,7 +7,7 @@ import { looksLikePath } from '../../../actors/support/module-files.ts';
 import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
-import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../../support/exit-status.ts';
 import { checkOutput } from '../../support/output-file.ts';
 import { BACKLOG_OPERATIONS, benchBacklogs } from '../../tools/bench/actors/backlog.ts';
 import {
@@ -49,7 +49,7 @@ import { benchFolderOf, benchModule, checkBenchFlags } from '../bench-module.ts'
 import { journalOption } from '../input.ts';
 import { addressList, withNetworkOptions } from '../network-arguments.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
-import { type AnyRow, drawRows } from '../output/bench-tables.ts';
+import { type AnyRow, drawRows, unmeasuredIn } from '../output/bench-tables.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { protocolAmong } from '../protocol-option.ts';
@@ -323,7 +323,13 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   if (!options.json) writeOut(drawRows(rows));
   for (const line of notes) writeError(`${line}\n`);
   if (options.plot !== undefined) writeFileSync(options.plot, drawPlot(rows.filter(isRate)));
-  return EXIT_OK;
+  return statusOf(rows);
+}
+
+function statusOf(rows: readonly AnyRow[]): number {
+  const unmeasured = unmeasuredIn(rows);
+  for (const line of unmeasured) writeError(`synod: undecided: ${line}\n`);
+  return unmeasured.length === 0 ? EXIT_OK : EXIT_UNKNOWN;
 }
 
 /**

@@ -18,7 +18,14 @@ import { TRACE_FILE } from '../../traces/trace-file.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
-import { showFailure, showProgress, showResult, showTally, Tally } from '../output/simulate-report.ts';
+import {
+  showFailure,
+  showProgress,
+  showRemarks,
+  showResult,
+  showTally,
+  Tally,
+} from '../output/simulate-report.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { faultList, protocolOf, protocolReference, settingList } from '../simulate-options.ts';
 
@@ -39,7 +46,7 @@ interface SimulateArguments extends InspectArguments {
 export function simulateCommand(setExitStatus: (status: number) => void): Command {
   const command = new Command('simulate')
     .description(
-      'Run simulated clusters with injected faults. Each run is determined by its seed. Exits with status 1 on a violation.',
+      'Run simulated clusters with injected faults. Each run is determined by its seed. Exits with status 1 on a violation, and 3 if the result is undecided.',
     )
     .option(
       '--protocol <name>',
@@ -114,7 +121,7 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
     [simulateCommandFor(options, failed), inspectCommandFor(options, failed)] as const;
   const print = (text: string) => writeOut(`${text}\n`);
   const seeds = seed === undefined ? (options.seeds ?? (until === undefined ? 1000 : undefined)) : 1;
-  const tally = new Tally(name);
+  const tally = new Tally(name, options.seeds);
   using bar = new ProgressBar(`${name}: starting`);
   let recorded = seed;
   const onVerdict = (verdict: Verdict) => {
@@ -140,10 +147,11 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
   });
   bar[Symbol.dispose]();
   if (seed === undefined || tally.seeds === 0) print(showTally(tally, json));
-  if (!json) for (const note of tally.notes) print(`note: ${note}`);
+  if (!json) for (const line of showRemarks(tally)) print(line);
   if (tally.seeds === 0) return EXIT_UNKNOWN;
   if (trace !== undefined) await record(trace, { ...settings, seed: recorded, signal });
-  return tally.violated === 0 ? EXIT_OK : EXIT_FAILED;
+  if (tally.violated > 0) return EXIT_FAILED;
+  return tally.undecided === undefined ? EXIT_OK : EXIT_UNKNOWN;
 }
 
 /** Names the requested faults that no run will inject. */

@@ -5,6 +5,8 @@ import { type FileUrl, moduleExists, moduleUrlOf } from '../../../actors/support
 import { checkOption } from '../../../actors/support/options.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import { isPair } from '../../tools/checks/formats/event-list.ts';
+import { readValueFor } from '../../tools/checks/formats/read-history.ts';
+import { DocumentError } from '../../tools/checks/formats/text-scanner.ts';
 import {
   type CheckLimits,
   checkLinearizability,
@@ -13,6 +15,7 @@ import {
   type Findings,
   type History,
   readHistory,
+  type Value,
 } from '../../tools/checks/index.ts';
 import { MODEL, type SequentialModel } from '../../tools/checks/linearizability/sequential-models.ts';
 import { nameOfInput, readInput } from '../input.ts';
@@ -25,6 +28,7 @@ type Model = (typeof MODELS)[number];
 
 interface VerifyArguments {
   readonly model: Model | FileUrl;
+  readonly initial?: string;
   readonly strict: boolean;
   readonly siblings: boolean;
   readonly perKey: boolean;
@@ -47,6 +51,10 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
       )
         .argParser(modelOrModule)
         .makeOptionMandatory(),
+    )
+    .option(
+      '--initial <value>',
+      'register, kv: the value before the first write, in the format of the history (default: nil)',
     )
     .option('--strict', 'transactions: also require real-time order (strict serializability)', false)
     .option('--siblings', 'sessions: the store keeps concurrent puts to a key as siblings', false)
@@ -88,8 +96,13 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
     throw new UsageError(
       '--per-key requires --model sessions. The kv model always checks each key separately',
     );
-  const history = await read(path, options);
-  const findings = await check(history, options);
+  if (options.initial !== undefined && options.model !== 'register' && options.model !== 'kv')
+    throw new UsageError(
+      '--initial requires --model register or kv. Transactions and sessions start without values, and your own model has its `initial`',
+    );
+  const text = await readInput(path);
+  const history = read(nameOfInput(path), text, options);
+  const findings = await check(history, initialOf(text, options), options);
   writeOut(
     options.json
       ? `${JSON.stringify(findingsReport(history, options.model, findings))}\n`
@@ -98,10 +111,24 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
   return STATUS_BY_VERDICT[findings.verdict];
 }
 
-async function read(path: string, { model, independent }: VerifyArguments): Promise<History> {
+function initialOf(historyText: string, { initial }: VerifyArguments): Value {
+  if (initial === undefined) return null;
+  // The shell has removed the quotes of `--initial ""`.
+  if (initial === '') return '';
+  try {
+    return readValueFor(historyText, initial);
+  } catch (error) {
+    if (!(error instanceof DocumentError)) throw error;
+    throw new UsageError(
+      `--initial: ${error.message}. Write one value as in the history, such as 0, '"text"' or '[]'`,
+    );
+  }
+}
+
+function read(file: string, text: string, { model, independent }: VerifyArguments): History {
   // The names of operations say nothing about the arguments of a user's model.
   const isUnknown = independent === undefined && !MODELS.some((name) => name === model);
-  const history = readHistory(nameOfInput(path), await readInput(path), {
+  const history = readHistory(file, text, {
     independent: isUnknown ? false : independent,
   });
   const { operations } = history;
@@ -117,13 +144,14 @@ async function read(path: string, { model, independent }: VerifyArguments): Prom
 
 async function check(
   history: History,
+  initial: Value,
   { model, strict, siblings, perKey, timeLimit }: VerifyArguments,
 ): Promise<Findings> {
   const limits: CheckLimits = { clock: realClock, timeLimitMs: timeLimit };
   switch (model) {
     case 'register':
     case 'kv':
-      return checkLinearizability(history, model, limits);
+      return checkLinearizability(history, { name: model, initial }, limits);
     case 'transactions':
       return checkSerializability(history, { limits, realTime: strict });
     case 'sessions':

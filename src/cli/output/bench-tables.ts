@@ -29,6 +29,17 @@ export type AnyRow =
   | ActorRow
   | ManyActorsRow;
 
+/** Describes each measurement whose rate is zero. Its latencies and costs mean nothing. */
+export function unmeasuredIn(rows: readonly AnyRow[]): string[] {
+  const lines = rows
+    .filter((row) => 'perSecond' in row && row.perSecond === 0)
+    .map(
+      ({ protocol, operation }) =>
+        `${protocol} ${operation} has completed too few operations to measure. Increase --seconds, or lower --in-flight`,
+    );
+  return [...new Set(lines)];
+}
+
 /** A heading, and a function that returns the cell of a row, or undefined to leave it empty. */
 type Column<Row> = readonly [
   heading: string,

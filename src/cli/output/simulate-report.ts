@@ -1,19 +1,24 @@
 import type { ExperimentResult } from '../../tools/simulation/experiment.ts';
 import { FAULT_NAMES, FAULTS } from '../../tools/simulation/faults/index.ts';
 import type { Verdict } from '../../tools/simulation/swarm/examine.ts';
+import { UndecidedRuns } from '../../tools/simulation/swarm/undecided-runs.ts';
 import { showRecord } from '../../traces/show-record.ts';
 
 /** Running totals for the seeds that have finished. */
 export class Tally {
   readonly protocol: string;
   readonly notes = new Set<string>();
+  readonly #undecided = new UndecidedRuns();
+  readonly #seedsRequired: number;
   readonly #startedMs = performance.now();
   #seeds = 0;
   #violated = 0;
   #virtualMs = 0;
   #injectedFaults = 0;
 
-  constructor(protocol: string) {
+  /** @param seedsRequired The number of seeds that the user has asked for. */
+  constructor(protocol: string, seedsRequired = 0) {
+    this.#seedsRequired = seedsRequired;
     this.protocol = protocol;
   }
 
@@ -21,6 +26,7 @@ export class Tally {
     this.#seeds += 1;
     for (const note of result?.notes ?? []) this.notes.add(note);
     if (result === undefined) this.#violated += 1;
+    else this.#undecided.add(result);
     this.#virtualMs += result?.endMs ?? 0;
     this.#injectedFaults += result?.injected ?? 0;
   }
@@ -31,6 +37,15 @@ export class Tally {
 
   get violated(): number {
     return this.#violated;
+  }
+
+  /** What is missing for a verdict, or undefined if the seeds have passed or failed. */
+  get undecided(): string | undefined {
+    if (this.#violated > 0) return undefined;
+    if (this.#seeds === 0) return 'no run has finished. Allow more time';
+    if (this.#seeds < this.#seedsRequired)
+      return `only ${this.#seeds} of the ${this.#seedsRequired} seeds have finished. Allow more time, or omit --seeds`;
+    return this.#undecided.missing;
   }
 
   /** The total virtual time of the seeds that passed. */
@@ -99,7 +114,7 @@ export function showResult(protocol: string, result: ExperimentResult, json: boo
     (name) => `  ${name.padEnd(12)} ${faults[name]!.toPrecision(3)} ${FAULTS[name].unit}`,
   );
   return [
-    `${protocol}, seed ${seed}: ${nodes} nodes; no violations`,
+    `${protocol}, seed ${seed}: ${nodes} nodes; ${result.undecided === undefined ? 'no violations' : 'undecided'}`,
     ...(enabled.length === 0 ? ['no faults'] : ['faults and their maximum strengths:', ...enabled]),
     `injected ${injected} faults; recovered in ${recoveryMs.toFixed(0)} ms; finished at ${endMs.toFixed(0)} ms of virtual time`,
     Object.entries(counts)
@@ -120,11 +135,18 @@ export function showTally(tally: Tally, json: boolean): string {
       seedsPerSecond: Number(perSecond.toFixed(2)),
       virtualMs: Math.round(virtualMs),
       struck: injected,
+      undecided: tally.undecided,
       ...(tally.notes.size > 0 && { notes: [...tally.notes] }),
     });
   }
   const virtualMinutes = (virtualMs / 60_000).toFixed(1);
   return `${protocol}: ${seeds.toLocaleString('en-US')} seeds, ${violated} violated; ${injected.toLocaleString('en-US')} faults injected in ${virtualMinutes} virtual minutes; ${seconds.toFixed(1)} s, ${perSecond.toFixed(1)} seeds/s`;
+}
+
+/** Formats the notes, and what is missing for a verdict. */
+export function showRemarks({ notes, undecided }: Tally): string[] {
+  const lines = [...notes].map((note) => `note: ${note}`);
+  return undecided === undefined ? lines : [...lines, `undecided: ${undecided}`];
 }
 
 function indented(text: string): string[] {

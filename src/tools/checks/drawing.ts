@@ -102,19 +102,19 @@ export function drawOperations(history: History, operations: readonly Operation[
 }
 
 function drawLanes(operations: readonly Operation[]): string[] {
-  const names = [...new Set(operations.map(({ process }) => String(process)))];
-  const margin = Math.max(0, ...names.map(({ length }) => length)) + 2;
+  const processes = [...new Set(operations.map(({ process }) => process))];
+  const margin = Math.max(0, ...processes.map((process) => String(process).length)) + 2;
   const columns = columnsOf(operations);
   const end = Math.max(0, ...columns.values()) + 1;
-  const lanes = new Map(names.map((name) => [name, name.padEnd(margin)]));
+  const lanes = new Map(processes.map((process) => [process, String(process).padEnd(margin)]));
   for (const operation of operations) {
     const { process, invoked, completed } = operation;
     const isOpen = completed === Number.POSITIVE_INFINITY;
     const width = (isOpen ? end : columns.get(completed)!) - columns.get(invoked)! + 1;
     const bar = `├─ ${barOf(operation)} `.padEnd(width - 1, isOpen ? '┄' : '─');
-    const lane = lanes.get(String(process))!;
+    const lane = lanes.get(process)!;
     const indented = lane.padEnd(margin + columns.get(invoked)!);
-    lanes.set(String(process), `${indented}${bar}${isOpen ? '┄' : '┤'}`);
+    lanes.set(process, `${indented}${bar}${isOpen ? '┄' : '┤'}`);
   }
   return [...lanes.values()];
 }

@@ -37,7 +37,7 @@ export {
   type ModelOutcome,
 } from './linearizability/custom-model.ts';
 export { checkLinearizability, type LinearizabilityAnomaly } from './linearizability/linearizability.ts';
-export type { SequentialModel } from './linearizability/sequential-models.ts';
+export type { InitializedModel, SequentialModel } from './linearizability/sequential-models.ts';
 export type { CycleAnomaly } from './serializability/cycle-anomalies.ts';
 export type { DependencyKind } from './serializability/dependency-graph.ts';
 export { checkSerializability, type SerializabilityOptions } from './serializability/serializability.ts';

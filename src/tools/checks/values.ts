@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { BadOptionError } from '../../../actors/support/errors.ts';
 import { isObject, isObjectLiteral } from '../../../actors/support/realms.ts';
-import { type Edn, EdnLiteral, EdnMap, EdnSet, Keyword, writeEdn } from './formats/edn.ts';
+import { type Edn, EdnLiteral, EdnMap, EdnSet, EdnTagged, Keyword, writeEdn } from './formats/edn.ts';
 
 /**
  * A value or key in a history. Two values are equal if they serialize to the same EDN. The order within sets
@@ -46,17 +46,6 @@ export function toValue(given: unknown): Value {
   );
 }
 
-/** Converts a value for a user's code. A keyword becomes its name, and a map with only such keys and strings an object. */
-export function plainOf(value: Value): unknown {
-  if (isList(value)) return value.map(plainOf);
-  if (value instanceof Keyword) return value.name;
-  if (value instanceof EdnLiteral) return textOf(value);
-  if (value instanceof EdnSet) return new Set(value.elements.map(plainOf));
-  if (!(value instanceof EdnMap)) return value;
-  const entries = value.entries.map(([key, item]) => [plainOf(key), plainOf(item)] as const);
-  return entries.every(([key]) => typeof key === 'string') ? Object.fromEntries(entries) : new Map(entries);
-}
-
 function mapOf(entries: readonly (readonly [unknown, unknown])[]): Value {
   return canonical(new EdnMap(entries.map(([key, item]) => [toValue(key), toValue(item)])));
 }
@@ -65,6 +54,7 @@ function mapOf(entries: readonly (readonly [unknown, unknown])[]): Value {
 export function canonical(value: Edn): Value {
   if (typeof value === 'number') return value + 0; // Normalizes -0 to 0.
   if (isList(value)) return value.map(canonical);
+  if (value instanceof EdnTagged) return new EdnTagged(value.tag, canonical(value.value));
   if (value instanceof EdnSet) return new EdnSet(inOrder(value.elements.map(canonical), writeEdn));
   if (value instanceof EdnMap) {
     const entries = value.entries.map(([key, item]) => [canonical(key), canonical(item)] as const);
@@ -77,7 +67,7 @@ function isEdn(given: unknown): given is Edn {
   return (
     given === null ||
     ['boolean', 'number', 'bigint', 'string'].includes(typeof given) ||
-    [Keyword, EdnLiteral, EdnSet, EdnMap].some((kind) => given instanceof kind)
+    [Keyword, EdnLiteral, EdnTagged, EdnSet, EdnMap].some((kind) => given instanceof kind)
   );
 }
 

@@ -1,7 +1,7 @@
 import { checkOption, having, milliseconds, optionsOf, required } from '../../../actors/support/options.ts';
-import type { Operation } from './history.ts';
+import type { History, Operation } from './history.ts';
 
-/** The verdict of a check. `unknown` means that a time or memory limit was reached first. */
+/** The verdict of a check. `unknown` means that a time or memory limit was reached first, or that no operation has succeeded. */
 export type HistoryVerdict = 'ok' | 'violated' | 'unknown';
 
 /** A part of a history that violates the checked property. */
@@ -18,7 +18,7 @@ export interface Anomaly {
 export interface Findings<Found extends Anomaly = Anomaly> {
   readonly verdict: HistoryVerdict;
   readonly violations: readonly Found[];
-  /** If the verdict is `unknown`, the limit that was reached: `the time limit` or `the limit on memory`. */
+  /** If the verdict is `unknown`, its cause: `the time limit`, `the limit on memory` or `no operation succeeded`. */
   readonly reason?: string;
 }
 
@@ -57,3 +57,14 @@ export function atMost(calls: number, deadline: Deadline): Deadline {
 export const OUT_OF_TIME = 'the time limit';
 export const OUT_OF_MEMORY = 'the limit on memory';
 export const EARLIER_CLIENTS = 'operations outside the history';
+export const NOTHING_SUCCEEDED = 'no operation succeeded';
+
+/** Every system can produce a history in which no operation has succeeded, so such a history does not pass. */
+export function unlessNothingSucceeded<Found extends Anomaly>(
+  history: History,
+  findings: Findings<Found>,
+): Findings<Found> {
+  if (findings.verdict === 'violated' || history.operations.some(({ outcome }) => outcome === 'ok'))
+    return findings;
+  return { verdict: 'unknown', violations: [], reason: NOTHING_SUCCEEDED };
+}

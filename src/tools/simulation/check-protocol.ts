@@ -8,6 +8,7 @@ import { DRAWN_RULES, experiment } from './experiment.ts';
 import { loadProtocol } from './load-protocol.ts';
 import { inspectCommandFor } from './swarm/commands.ts';
 import { examine, failureOf } from './swarm/examine.ts';
+import { UndecidedRuns } from './swarm/undecided-runs.ts';
 import { isDefinedProtocol } from './user-protocol/define-protocol.ts';
 import { isMistake } from './user-protocol/mistakes.ts';
 import { Violation } from './violation.ts';
@@ -37,6 +38,7 @@ const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
  * inspector, and its `cause` is the original error.
  * @throws BadProtocolError if an invariant or an address has a mistake.
  * @throws BadOptionError if the protocol has a `model`, but its workload never calls `invoke`.
+ * @throws SynodError with the code `SYNOD_UNDECIDED` if a history was too hard to check, or if no operation succeeded in any run.
  * @example
  * ```ts
  * it('survives faults', () => checkProtocol(new URL('./protocol.ts', import.meta.url), { seeds: 50 }));
@@ -50,10 +52,13 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
   const protocol = await loadProtocol(url);
   const size = nodes === undefined ? {} : { nodes };
   let calls = 0;
+  const undecided = new UndecidedRuns();
   const allNotes = new Set<string>();
   for (let seed = seedFrom; seed < seedFrom + seeds; seed++) {
     try {
-      const { counts, notes = [] } = await experiment({ protocol, seed, ...size });
+      const result = await experiment({ protocol, seed, ...size });
+      const { counts, notes = [] } = result;
+      undecided.add(result);
       for (const note of notes) allNotes.add(note);
       calls += counts.calls ?? 0;
     } catch (cause) {
@@ -78,4 +83,6 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
       model,
       'no model unless the workload records its operations with invoke',
     );
+  if (undecided.missing !== undefined)
+    throw new SynodError('SYNOD_UNDECIDED', `${protocol.name}: ${undecided.missing}`);
 }

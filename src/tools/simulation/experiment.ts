@@ -125,6 +125,8 @@ export interface ExperimentResult {
   readonly counts: Readonly<Record<string, number>>;
   /** What the checks could not see, if anything. */
   readonly notes?: readonly string[];
+  /** Set if the check of the history had the verdict `unknown`: `the limit on memory` or `no operation succeeded`. */
+  readonly undecided?: string;
 }
 
 export const FAULT_PHASE_MS = 1000;
@@ -257,7 +259,6 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
     const recoveryMs = short === undefined ? await runPhases(phases) : await runShort(phases, short, rounds);
     const { injected } = injector;
     const endMs = system.host.clock.now();
-    const { counts, notes = [] } = system;
     return {
       seed,
       nodes: nodes.length,
@@ -265,8 +266,7 @@ async function runExperiment(options: ExperimentOptions): Promise<ExperimentResu
       injected,
       recoveryMs,
       endMs,
-      counts,
-      ...(notes.length > 0 && { notes }),
+      ...coverageOf(system),
     };
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
@@ -432,4 +432,13 @@ async function within<Result>(
     if (!isSynodError(error) || error.code !== 'SYNOD_SIMULATION_LIMIT') throw error;
     throw new Violation('liveness', `timed out after ${limitMs} ms waiting for ${goal}`);
   }
+}
+
+/** Returns what a run has covered, and what its checks could not see or decide. */
+function coverageOf({
+  counts,
+  notes = [],
+  undecided,
+}: System): Pick<ExperimentResult, 'counts' | 'notes' | 'undecided'> {
+  return { counts, ...(notes.length > 0 && { notes }), ...(undecided !== undefined && { undecided }) };
 }

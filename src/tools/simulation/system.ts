@@ -180,6 +180,8 @@ export interface System extends AsyncDisposable {
   diagnose?(violation: Violation): void;
   /** What the checks could not see. */
   readonly notes?: readonly string[];
+  /** The reason why the check of the history had the verdict `unknown`, if it had. */
+  readonly undecided?: string | undefined;
   /** Counters that show what an experiment has covered. */
   readonly counts: Readonly<Record<string, number>>;
   /** The same as `[Symbol.asyncDispose]()`. The built-in systems have it; other systems may omit it. */

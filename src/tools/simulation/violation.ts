@@ -1,5 +1,5 @@
 import type { EventTimes } from '../checks/event-times.ts';
-import type { Anomaly } from '../checks/verdict.ts';
+import { type Anomaly, NOTHING_SUCCEEDED } from '../checks/verdict.ts';
 
 const BRAND = Symbol.for('synod/violation');
 
@@ -47,22 +47,24 @@ export function difference(one: string, other: string): string {
 }
 
 /**
- * Asserts that a history passed its check.
+ * Asserts that the history of one run passed its check. The faults of a single run may keep every operation from succeeding.
  * @param times Lets the violation say when its first anomaly occurred.
- * @throws Violation if the verdict is not `ok`.
+ * @throws Violation if the verdict is not `ok` for another reason.
  */
 export function expectOk(
   invariant: string,
   {
     verdict,
     violations,
+    reason,
   }: {
     readonly verdict: string;
+    readonly reason?: string;
     readonly violations: readonly (Pick<Anomaly, 'drawing'> & Partial<Anomaly>)[];
   },
   times?: EventTimes,
 ): void {
-  if (verdict === 'ok') return;
+  if (verdict === 'ok' || reason === NOTHING_SUCCEEDED) return;
   const [first = verdict, ...others] = violations.map(({ drawing }) => drawing);
   const { operations = [] } = violations[0] ?? {};
   if (times === undefined || operations.length === 0)

@@ -75,6 +75,15 @@ describe('the command line with a module as its protocol', () => {
       expect([status, workplace.leftBehind]).to.deep.equal([1, []]);
     });
 
+  it('leaves a benchmark undecided if it completes nothing', async () => {
+    using workplace = new Workplace();
+    const idle = moduleBeside('../tools/simulation/user-protocol/failing-register', import.meta.url);
+    const flags = '--seconds 1 --rounds 1 --nodes 1 --journal memory'.split(' ');
+    const { status, stderr } = await workplace.run(['bench', '--protocol', idle.href, ...flags]);
+    expect(stderr).to.include('undecided: no operation has completed');
+    expect(status).to.equal(3);
+  });
+
   it('measures the workload, counts its flushes and checks its history', async () => {
     using workplace = new Workplace();
     const { status, stdout } = await workplace.run([

@@ -1,6 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
 import type { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
-import { TimeoutError } from '../../../errors.ts';
 import { withinTime } from '../../../support/time-limit.ts';
 import type { History } from '../../checks/history.ts';
 import type { ProtocolDefinition } from '../../simulation/user-protocol/definition.ts';
@@ -46,6 +45,8 @@ export interface FaultRow {
 }
 
 export interface ProgramResults {
+  /** The number of operations that have completed, including those of the warm-up. */
+  readonly completed: number;
   readonly rows: readonly ProgramRow[];
   readonly faultRows: readonly FaultRow[];
   /** All calls, including those of the warm-up. */
@@ -72,19 +73,14 @@ export class ProgramBench {
   async run(): Promise<ProgramResults> {
     using meter = new CostMeter(this.#cluster);
     const rows: ProgramRow[] = [];
-    const startedMs = performance.now();
     try {
       for (const inFlight of this.#plan.inFlight)
         if (!this.#isFull) rows.push(await this.#measure(inFlight, meter));
     } finally {
       this.#clients.stop();
     }
-    if (this.#clients.completed === 0 && meter.missed.size === 0) {
-      const remedy =
-        'no operation has completed, although all nodes are up. Check it with `synod simulate`, or increase --seconds';
-      throw new TimeoutError('the workload', Math.round(performance.now() - startedMs), remedy);
-    }
     return {
+      completed: this.#clients.completed,
       rows,
       faultRows: this.#faultRows,
       history: this.#clients.calls.history,
@@ -185,8 +181,6 @@ export class ProgramBench {
       );
     if (unfinished === 0) notes.push(...calls.notes);
     notes.push(...calls.doubts);
-    if (completed === 0)
-      notes.push('no operation has completed, so the run shows nothing about the protocol');
     if (this.#isFull)
       notes.push(`the run ended early, after ${calls.count} calls, so that its whole history can be checked`);
     if (this.#faults === 'cut')

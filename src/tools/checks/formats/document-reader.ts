@@ -1,5 +1,15 @@
 import { excerpt } from '../../../support/text.ts';
-import { type Edn, EdnLiteral, EdnMap, EdnSet, Keyword, numberIn, writeEdn } from './edn.ts';
+import {
+  type Edn,
+  EdnLiteral,
+  EdnMap,
+  EdnNumber,
+  EdnSet,
+  EdnTagged,
+  Keyword,
+  numberIn,
+  writeEdn,
+} from './edn.ts';
 import { TextScanner } from './text-scanner.ts';
 
 /**
@@ -170,8 +180,8 @@ export class DocumentReader extends TextScanner {
     while (!this.#closes('}', start, depth)) {
       const key = this.#key(depth, namespace);
       if (this.#closes('}', start, depth)) throw this.errorAt(start, 'a key of this map has no value');
-      // Keywords are interned, so they can be compared by identity.
-      const identity = typeof key === 'object' && !(key instanceof Keyword) ? writeEdn(key) : key;
+      // Keywords are interned, so they can be compared by identity. All keys of JSON are strings.
+      const identity = key instanceof Keyword || this.#language === 'JSON' ? key : writeEdn(key);
       if (entries.has(identity) && this.#language === 'EDN')
         throw this.errorAt(start, `duplicate map key ${excerpt(writeEdn(key))}`);
       entries.set(identity, [key, this.value(depth + 1)]);
@@ -215,7 +225,7 @@ export class DocumentReader extends TextScanner {
     this.at += 1;
     const tag = this.token();
     if (!/^[A-Za-z]/.test(tag)) throw this.errorAt(start, `#${excerpt(tag)} is not a valid tag`);
-    return this.value(depth + 1);
+    return new EdnTagged(tag, this.value(depth + 1));
   }
 
   /** Parses a namespaced map: `#:place{:city "Bonn"}` means `{:place/city "Bonn"}`. */
@@ -284,6 +294,8 @@ export class DocumentReader extends TextScanner {
     const words = WORDS[this.#language];
     if (Object.hasOwn(words, word)) return words[word]!;
     const number = numberIn(word);
+    // JSON has only one kind of number.
+    if (number instanceof EdnNumber && this.#language === 'JSON') return number.number;
     if (number !== undefined) return number;
     if (this.#language === 'JSON')
       throw this.errorAt(start, `${excerpt(word || this.text[start]!)} is not valid JSON`);
@@ -305,9 +317,9 @@ export class DocumentReader extends TextScanner {
   }
 }
 
-/** Parses a string that contains exactly one EDN value. @throws DocumentError on a syntax error. */
-export function readEdn(text: string): Edn {
-  const reader = new DocumentReader(text, 'EDN');
+/** Parses a string that contains exactly one value. @throws DocumentError on a syntax error. */
+export function readEdn(text: string, language: Language = 'EDN'): Edn {
+  const reader = new DocumentReader(text, language);
   const value = reader.value();
   reader.end();
   return value;

@@ -20,6 +20,33 @@ export class EdnLiteral {
   }
 }
 
+/** A number that EDN distinguishes from the JavaScript number of the same size: a whole float (`1.0`) or a decimal (`1.5M`). */
+export class EdnNumber extends EdnLiteral {
+  readonly number: number;
+
+  constructor(text: string, number: number) {
+    super(text);
+    this.number = number;
+  }
+}
+
+/** A tagged value, such as `#inst "2026-11-21"`. */
+export class EdnTagged {
+  /** The tag without the leading `#`. */
+  readonly tag: string;
+  readonly value: Edn;
+
+  constructor(tag: string, value: Edn) {
+    this.tag = tag;
+    this.value = value;
+  }
+}
+
+/** Returns a value without its outer tags. */
+export function untagged(value: Edn): Edn {
+  return value instanceof EdnTagged ? untagged(value.value) : value;
+}
+
 /** An EDN set. Its elements are in source order. */
 export class EdnSet {
   readonly elements: readonly Edn[];
@@ -43,9 +70,19 @@ export class EdnMap {
   }
 }
 
-/** An EDN value. Lists are parsed as vectors, and tags are dropped from tagged values. */
+/** An EDN value. Lists are parsed as vectors, because EDN defines them as equal. */
 export type Edn =
-  null | boolean | number | bigint | string | Keyword | EdnLiteral | readonly Edn[] | EdnSet | EdnMap;
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | Keyword
+  | EdnLiteral
+  | EdnTagged
+  | readonly Edn[]
+  | EdnSet
+  | EdnMap;
 
 /** Serializes a value as a single line of EDN. */
 export function writeEdn(value: Edn): string {
@@ -57,6 +94,7 @@ export function writeEdn(value: Edn): string {
   if (typeof value === 'boolean') return String(value);
   if (value instanceof Keyword) return `:${value.name}`;
   if (value instanceof EdnLiteral) return value.text;
+  if (value instanceof EdnTagged) return `#${value.tag} ${writeEdn(value.value)}`;
   if (value instanceof EdnSet) return `#{${value.elements.map(writeEdn).join(' ')}}`;
   if (value instanceof EdnMap)
     return `{${value.entries.map(([key, item]) => `${writeEdn(key)} ${writeEdn(item)}`).join(', ')}}`;
@@ -79,7 +117,7 @@ const EXACT_DIGITS = 15;
 const DIGITS_MAX = 1000;
 
 /** Parses an EDN or JSON token as a number. Returns undefined if the token is not a number. */
-export function numberIn(word: string): number | bigint | EdnLiteral | undefined {
+export function numberIn(word: string): number | bigint | EdnNumber | undefined {
   if (word.length > DIGITS_MAX) return undefined;
   if (INTEGER.test(word)) return integerOf(word);
   return FLOAT.test(word) ? floatOf(word) : undefined;
@@ -90,11 +128,12 @@ function integerOf(word: string): number | bigint {
   return Number.isSafeInteger(Number(digits)) ? Number(digits) + 0 : BigInt(digits);
 }
 
-/**
- * Parses a float. An exact decimal (suffix `M`) with more digits than a number preserves is kept as source
- * text.
- */
-function floatOf(word: string): number | EdnLiteral {
-  const isExact = !word.endsWith('M') || word.replace(/\D/g, '').length <= EXACT_DIGITS;
-  return isExact ? Number(word.replace(/M$/, '')) : new EdnLiteral(word);
+/** Parses a float, or an exact decimal (suffix `M`). Equal values get the same text. */
+function floatOf(word: string): number | EdnNumber {
+  const number = Number(word.replace(/M$/, '')) + 0;
+  if (!word.endsWith('M'))
+    return Number.isSafeInteger(number) ? new EdnNumber(`${number}.0`, number) : number;
+  const digits = word.includes('.') ? word.replace(/\.?0*(?=M$)(?<![eE].*)/, '') : word;
+  const isExact = digits.replace(/\D/g, '').length <= EXACT_DIGITS && Number.isFinite(number);
+  return new EdnNumber(isExact ? `${number}M` : digits, number);
 }

@@ -2,6 +2,7 @@ import { excerpt } from '../../../support/text.ts';
 import { BadHistoryError, History, type HistoryEvent, type Outcome, type Process } from '../history.ts';
 import { canonical, isList, textOf, type Value } from '../values.ts';
 import { type Edn, EdnLiteral, Keyword, writeEdn } from './edn.ts';
+import { inRecordedOrder, momentOf, type PlacedEvent } from './event-order.ts';
 
 /** Options for reading a history. */
 export interface ReadOptions {
@@ -15,10 +16,10 @@ export interface ReadOptions {
 /** Collects the events of a history file. */
 export class EventList {
   readonly #file: string;
-  readonly #events: HistoryEvent[] = [];
-  readonly #lines: number[] = [];
-  /** The function name (`f`) of each process's in-flight operation. */
-  readonly #inFlight = new Map<Process, string>();
+  readonly #events: (EventFields & PlacedEvent)[] = [];
+  /** The name of each process, by its EDN text. */
+  readonly #processes = new Map<string, Process>();
+  readonly #names = new Set<string>();
 
   /** `file` is used only in error messages. */
   constructor(file: string) {
@@ -26,25 +27,31 @@ export class EventList {
   }
 
   /**
-   * Adds the event found at `line`. A completion without `f` inherits it from the in-flight operation of its
-   * process.
-   * @throws BadHistoryError if the fields are invalid or `f` cannot be determined.
+   * Adds the event found at `line`.
+   * @throws BadHistoryError if the fields are invalid.
    */
   add(line: number, field: FieldOf): void {
     const fields = this.#fieldsOf(line, field);
     if (fields === undefined) return;
-    const { process, type, value } = fields;
-    const invoked = this.#inFlight.get(process);
-    // Skip Jepsen nemeses: they are named processes that log only `info` events.
-    if (type === 'info' && typeof process === 'string' && invoked === undefined) return;
-    const f =
-      fields.f ?? (type === 'invoke' ? undefined : invoked) ?? (isTransaction(value) ? 'txn' : undefined);
-    if (f === undefined)
-      throw this.wrong(line, ':f is required and must name the operation, such as :read, :put or :txn');
-    if (type === 'invoke') this.#inFlight.set(process, f);
-    else this.#inFlight.delete(process);
-    this.#events.push({ ...fields, f });
-    this.#lines.push(line);
+    const process = this.#processes.getOrInsertComputed(writeEdn(field('process')!), (text) =>
+      this.#unusedName(fields.process, text),
+    );
+    this.#events.push({
+      ...fields,
+      process,
+      line,
+      time: momentOf(field('time')),
+      index: momentOf(field('index')),
+    });
+  }
+
+  /** `:a` and `"a"` are two processes. The later one is named after its EDN text. */
+  #unusedName(process: Process, text: string): Process {
+    if (typeof process === 'number') return process;
+    let name = this.#names.has(process) ? text : process;
+    while (this.#names.has(name)) name = `'${name}`;
+    this.#names.add(name);
+    return name;
   }
 
   /** Creates the error for an invalid line. */
@@ -60,14 +67,35 @@ export class EventList {
     }
   }
 
-  /** Builds the history. @throws BadHistoryError if it is not well-formed. */
+  /**
+   * Builds the history. A completion without `f` inherits it from the in-flight operation of its process.
+   * @throws BadHistoryError if it is not well-formed.
+   */
   toHistory(options: ReadOptions = {}): History {
-    const events = separateKeys(
-      this.#events,
-      (index, message) => this.wrong(this.#lines[index]!, message),
-      options,
+    // Jepsen's nemeses are named processes that log only `info` events.
+    const clients = new Set(this.#events.filter(({ type }) => type !== 'info').map(({ process }) => process));
+    const ordered = inRecordedOrder(
+      this.#events.filter(({ process }) => typeof process === 'number' || clients.has(process)),
+      (line, message) => this.wrong(line, message),
     );
-    return new History(events, { file: this.#file, lines: this.#lines });
+    const inFlight = new Map<Process, string>();
+    const events: HistoryEvent[] = [];
+    const lines: number[] = [];
+    for (const { line, time: _time, index: _index, ...fields } of ordered) {
+      const { process, type, value } = fields;
+      const invoked = inFlight.get(process);
+      if (type === 'info' && typeof process === 'string' && invoked === undefined) continue;
+      const f =
+        fields.f ?? (type === 'invoke' ? undefined : invoked) ?? (isTransaction(value) ? 'txn' : undefined);
+      if (f === undefined)
+        throw this.wrong(line, ':f is required and must name the operation, such as :read, :put or :txn');
+      if (type === 'invoke') inFlight.set(process, f);
+      else inFlight.delete(process);
+      events.push({ ...fields, f });
+      lines.push(line);
+    }
+    const keyed = separateKeys(events, (index, message) => this.wrong(lines[index]!, message), options);
+    return new History(keyed, { file: this.#file, lines });
   }
 }
 

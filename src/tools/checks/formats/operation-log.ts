@@ -3,6 +3,7 @@ import { BadHistoryError, type History } from '../history.ts';
 import { DocumentReader } from './document-reader.ts';
 import type { Edn } from './edn.ts';
 import { EventList, type ReadOptions } from './event-list.ts';
+import { timestampIn } from './event-order.ts';
 import { DocumentError } from './text-scanner.ts';
 
 /**
@@ -17,7 +18,8 @@ export function isOperationLog(text: string): boolean {
 }
 
 /**
- * Parses the history in a Jepsen log and ignores all other lines. `file` is used only in error messages.
+ * Parses the history in a Jepsen log and ignores all other lines. A timestamp before an event is its `time`.
+ * `file` is used only in error messages.
  * @throws BadHistoryError if the history is malformed.
  */
 export function readOperationLog(file: string, text: string, options?: ReadOptions): History {
@@ -28,10 +30,12 @@ export function readOperationLog(file: string, text: string, options?: ReadOptio
     const [, process = '', type = '', f = '', rest = ''] = operation;
     // The match may begin with a space.
     const line = lines.lineOf(operation.index + 1);
+    const prefix = plain.slice(plain.lastIndexOf('\n', operation.index) + 1, operation.index);
     const fields: Readonly<Record<string, Edn>> = {
       process: process.startsWith(':') ? process.slice(1) : Number(process),
       type,
       f,
+      time: timestampIn(prefix) ?? null,
       // These events may carry a failure reason in place of the value.
       value: type === 'fail' || type === 'info' ? null : readFirst(file, line, rest),
     };

@@ -8,9 +8,9 @@ import {
 } from '../../../../actors/support/options.ts';
 import { excerpt, LineCounter, plainText } from '../../../support/text.ts';
 import { BadHistoryError, EVENTS, type History, type HistoryEvent } from '../history.ts';
-import type { Value } from '../values.ts';
-import { DocumentReader, type Language } from './document-reader.ts';
-import { EdnLiteral, EdnMap, EdnSet, Keyword, writeEdn } from './edn.ts';
+import { canonical, type Value } from '../values.ts';
+import { DocumentReader, type Language, readEdn } from './document-reader.ts';
+import { EdnLiteral, EdnMap, EdnNumber, EdnSet, EdnTagged, Keyword, untagged, writeEdn } from './edn.ts';
 import { EventList, type ReadOptions } from './event-list.ts';
 import { isOperationLog, readOperationLog } from './operation-log.ts';
 import { DocumentError } from './text-scanner.ts';
@@ -24,7 +24,8 @@ const EDN_START = /^\s*(?:[[(]\s*)?(?:[{}#;\])]|$)/;
 const READ_OPTIONS = optionsOf<ReadOptions>({ independent: flag });
 
 /**
- * Parses a history from JSON, EDN or a Jepsen log. The format is detected from the content.
+ * Parses a history from JSON, EDN or a Jepsen log. The format is detected from the content. Events that have a `time` or an
+ * `index` are put in that order.
  * @param file The file name to use in error messages.
  * @throws BadHistoryError if the format is unknown or the history is malformed.
  * @example
@@ -44,6 +45,19 @@ export function readHistory(file: string, text: string, options: ReadOptions = {
     1,
     `unknown history format. Expected EDN, JSON or a Jepsen log, but the file starts with "${excerpt(firstLine)}"`,
   );
+}
+
+/**
+ * Parses one value that belongs to a history. It may be in the history's format, or in EDN, as reports show it.
+ * @throws DocumentError on a syntax error.
+ */
+export function readValueFor(historyText: string, text: string): Value {
+  try {
+    if (JSON_START.test(plainText(historyText))) return canonical(readEdn(text, 'JSON'));
+  } catch (error) {
+    if (!(error instanceof DocumentError)) throw error;
+  }
+  return canonical(readEdn(text));
 }
 
 /**
@@ -79,6 +93,8 @@ export function toJson(value: Value): unknown {
   if (typeof value === 'number') return Number.isFinite(value) ? value : writeEdn(value);
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof Keyword) return value.name;
+  if (value instanceof EdnNumber) return value.number;
+  if (value instanceof EdnTagged) return toJson(value.value);
   if (value instanceof EdnLiteral) return value.text;
   if (value instanceof EdnSet) return value.elements.map(toJson);
   if (value instanceof EdnMap)
@@ -133,7 +149,8 @@ export function readDocument(file: string, text: string, language: Language, opt
   const events = new EventList(file);
   const lines = new LineCounter(plain);
   try {
-    for (const [offset, value] of new DocumentReader(plain, language).items()) {
+    for (const [offset, item] of new DocumentReader(plain, language).items()) {
+      const value = untagged(item);
       const line = lines.lineOf(offset);
       if (!(value instanceof EdnMap))
         throw events.wrong(line, `an event must be ${EVENT[language]}, not ${excerpt(writeEdn(value))}`);

@@ -1,4 +1,5 @@
-import { SynodError } from '../../../../actors/support/errors.ts';
+import { types } from 'node:util';
+import { BadOptionError, SynodError } from '../../../../actors/support/errors.ts';
 import {
   anything,
   callback,
@@ -7,9 +8,10 @@ import {
   optionsOf,
   required,
 } from '../../../../actors/support/options.ts';
-import { isError } from '../../../../actors/support/realms.ts';
+import { isError, isObject, isObjectLiteral } from '../../../../actors/support/realms.ts';
 import type { Ending, Operation } from '../history.ts';
-import { plainOf, textOf, toValue } from '../values.ts';
+import { textOf, toValue } from '../values.ts';
+import type { PlainValues } from './plain-values.ts';
 
 /**
  * The sequential specification of any object, such as a lock, a queue or a counter. Each `key` of a history is a separate
@@ -22,7 +24,7 @@ import { plainOf, textOf, toValue } from '../values.ts';
  */
 // biome-ignore lint/suspicious/noExplicitAny: only the author knows the state.
 export interface CustomModel<State = any> {
-  /** The state before the first operation. All states must be plain data. */
+  /** The state before the first operation. All states must be plain data. The order within a `Map`, a `Set` or an object is part of a state. */
   readonly initial: State;
   /**
    * Performs one operation on a copy of the state. Returns undefined if the operation cannot complete in that state, as when
@@ -68,17 +70,29 @@ export class BadModelError extends SynodError {
 export interface ModelAction extends Pick<Operation, 'f' | 'argument' | 'result' | 'applied' | 'outcome'> {
   readonly kind: 'custom';
   readonly model: CustomModel;
+  readonly values: PlainValues;
+}
+
+/** Distinguishes a user's model from a built-in one, which may be an object too. */
+export function isCustomModel(model: unknown): model is CustomModel {
+  return isObject(model) && 'step' in model;
 }
 
 /** A recorder replaces a missing result with the argument. That suits a write, but a user's model would take it for a response. */
-export function endingFor(model: string | CustomModel | undefined, ending: Ending = {}): Ending {
-  return typeof model === 'object' ? { ...ending, value: ending.value ?? null } : ending;
+export function endingFor(model: string | object | undefined, ending: Ending = {}): Ending {
+  return isCustomModel(model) ? { ...ending, value: ending.value ?? null } : ending;
 }
 
 /** Returns undefined if the operation failed, and so had no effect. */
-export function modelActionOf(model: CustomModel, operation: Operation): ModelAction | undefined {
+export function modelActionOf(
+  model: CustomModel,
+  values: PlainValues,
+  operation: Operation,
+): ModelAction | undefined {
   const { f, argument, result, applied, outcome } = operation;
-  return outcome === 'fail' ? undefined : { kind: 'custom', model, f, argument, result, applied, outcome };
+  return outcome === 'fail'
+    ? undefined
+    : { kind: 'custom', model, values, f, argument, result, applied, outcome };
 }
 
 /** Numbers the states of a model, starting with 0, and computes each transition once. */
@@ -105,7 +119,7 @@ export class ModelStates {
   }
 
   #step(state: number, action: ModelAction): number[] {
-    const call = { f: action.f, value: plainOf(action.argument) };
+    const call = { f: action.f, value: action.values.of(action.argument) };
     const outcomes = [this.#model.step(structuredClone(this.#states[state]), call) ?? []].flat();
     for (const outcome of outcomes) checkOption(OUTCOME, outcome, 'the result');
     return outcomes
@@ -114,7 +128,7 @@ export class ModelStates {
   }
 
   #numberOf(state: unknown): number {
-    const text = textOf(toValue(state));
+    const text = stateText(state, new Map());
     if (!this.#numbers.has(text)) {
       this.#numbers.set(text, this.#states.push(state) - 1);
       this.size += text.length;
@@ -123,12 +137,36 @@ export class ModelStates {
   }
 }
 
+/**
+ * Returns a text that two states share only if no `step` can tell them apart. So it includes the order within maps, sets and
+ * objects, and which parts are the same object.
+ */
+function stateText(state: unknown, seen: Map<object, number>): string {
+  if (typeof state === 'string') return JSON.stringify(state);
+  if (typeof state === 'bigint') return `${state}n`;
+  if (state === null || ['number', 'boolean', 'undefined'].includes(typeof state))
+    return Object.is(state, -0) ? '-0' : String(state);
+  if (seen.has(state as object)) return `@${seen.get(state as object)}`;
+  seen.set(state as object, seen.size);
+  const text = (part: unknown): string => stateText(part, seen);
+  const entryText = ([key, item]: readonly [unknown, unknown]): string => `${text(key)}:${text(item)}`;
+  if (Array.isArray(state)) return `[${Array.from(state, text)}]`;
+  if (types.isSet(state)) return `Set[${Array.from(state, text)}]`;
+  if (types.isMap(state)) return `Map{${Array.from(state, entryText)}}`;
+  if (isObject(state) && isObjectLiteral(state)) return `{${Object.entries(state).map(entryText)}}`;
+  throw new BadOptionError(
+    'state',
+    state,
+    'null, true, false, numbers, strings, and arrays, sets, maps and plain objects of these',
+  );
+}
+
 function explains(outcome: ModelOutcome<unknown>, action: ModelAction): boolean {
   if (action.outcome !== 'ok') return true;
   if (outcome.applied !== undefined && outcome.applied !== action.applied) return false;
   return (
     !('value' in outcome) ||
-    textOf(toValue(outcome.value ?? null)) === textOf(toValue(plainOf(action.result)))
+    textOf(toValue(outcome.value ?? null)) === textOf(toValue(action.values.of(action.result)))
   );
 }
 

@@ -1,4 +1,6 @@
+import { escaped } from '../../../../actors/support/inert.ts';
 import { checkOption } from '../../../../actors/support/options.ts';
+import { excerpt, revealed } from '../../../support/text.ts';
 import type { SearchResult } from '../backtracking-search.ts';
 import { drawOperations, nameOf } from '../drawing.ts';
 import { HISTORY, type History, type Operation } from '../history.ts';
@@ -13,15 +15,21 @@ import {
   type Findings,
   OUT_OF_MEMORY,
   OUT_OF_TIME,
+  unlessNothingSucceeded,
 } from '../verdict.ts';
 import type { Call } from './calls.ts';
-import { type CustomModel, type ModelAction, modelActionOf } from './custom-model.ts';
+import { type CustomModel, isCustomModel, type ModelAction, modelActionOf } from './custom-model.ts';
 import { lastCallsBeforeFailure, searchModelOrder } from './model-search.ts';
 import type { OrderSearcher } from './order-search.ts';
-import { searchOrder } from './order-search.ts';
-import { type Action, actionOf, MODEL, type SequentialModel } from './sequential-models.ts';
+import { PlainValues } from './plain-values.ts';
+import { type Action, actionOf, MODEL, partsOfModel, type SequentialModel } from './sequential-models.ts';
 import { smallestPart } from './smallest-part.ts';
-import { searchAfterAnyValue, searchAfterUnfinished } from './unknown-past.ts';
+import {
+  searchAfter,
+  searchAfterAnyValue,
+  searchAfterUnfinished,
+  startThatExplains,
+} from './unknown-past.ts';
 
 /** Operations on one key or register that no order explains, as {@link checkLinearizability} reports them. */
 export interface LinearizabilityAnomaly extends Anomaly {
@@ -47,13 +55,16 @@ interface KeyCheck<Effect> {
   select(calls: readonly KnownCall<Effect>[], deadline: Deadline): readonly KnownCall<Effect>[];
   /** Whether the selected calls have no order regardless of the earlier ones. */
   readonly isSelfContained: boolean;
+  /** Returns advice if another initial value would explain the results up to a moment. */
+  advise?(calls: readonly Call<Effect>[], moment: number, deadline: Deadline): string | undefined;
 }
 
 /**
  * Checks linearizability (Herlihy and Wing, 1990): whether all operations can be totally ordered so that each
  * takes effect between its invocation and its completion. Linearizability is a local property, so keys are
  * checked separately. For the first key that fails, a minimal non-linearizable subset of its operations is
- * reported. All keys start without a value, or in the `initial` state of a custom model.
+ * reported. All keys start without a value, unless the model has an `initial` one. If no operation has succeeded, the
+ * verdict is `unknown`.
  * @throws BadHistoryError if the history contains an operation that the model does not support.
  * @throws BadModelError if a custom model throws, or returns something that is no outcome.
  * @example
@@ -67,8 +78,20 @@ export function checkLinearizability(
 ): Findings<LinearizabilityAnomaly> {
   checkOption(HISTORY, history, 'history');
   checkOption(MODEL, model, 'model');
-  if (typeof model === 'object') return checkKeys(history, customCheck(model), deadlineOf(limits));
-  return checkKeys(history, builtInCheck(model, searchOrder), deadlineOf(limits));
+  if (isCustomModel(model)) return checkKeys(history, customCheck(model, history), deadlineOf(limits));
+  const { name, initial } = partsOfModel(model);
+  const check: KeyCheck<Action> = {
+    ...builtInCheck(name, searchAfter(initial)),
+    advise: (calls, moment, deadline) => initialAdvice(name, startThatExplains(calls, moment, deadline)),
+  };
+  return checkKeys(history, check, deadlineOf(limits));
+}
+
+function initialAdvice(name: string, value: Value | undefined): string | undefined {
+  if (value === undefined) return undefined;
+  const subject = name === 'kv' ? 'every key' : 'the register';
+  const shown = revealed(excerpt(textOf(value)), escaped);
+  return `If ${subject} starts as ${shown}, set that as the initial value: with --initial in synod verify, or with the model { name: '${name}', initial }`;
 }
 
 /**
@@ -80,16 +103,17 @@ export function checkContinuedHistory(
   model: SequentialModel,
   limits?: CheckLimits,
 ): Findings<LinearizabilityAnomaly> {
-  if (typeof model === 'object') {
+  if (isCustomModel(model)) {
     // Earlier clients may have left a custom model in any state.
     const fresh = checkLinearizability(history, model, limits);
     return fresh.verdict === 'violated' ? { ...fresh, verdict: 'unknown', reason: EARLIER_CLIENTS } : fresh;
   }
-  const findings = checkKeys(history, builtInCheck(model, searchAfterAnyValue), deadlineOf(limits));
+  const { name } = partsOfModel(model);
+  const findings = checkKeys(history, builtInCheck(name, searchAfterAnyValue), deadlineOf(limits));
   if (findings.verdict !== 'violated') return findings;
   const lenient = checkKeys(
     history,
-    builtInCheck(model, searchAfterUnfinished, searchAfterAnyValue),
+    builtInCheck(name, searchAfterUnfinished, searchAfterAnyValue),
     deadlineOf(limits),
   );
   return lenient.verdict === 'violated'
@@ -97,8 +121,11 @@ export function checkContinuedHistory(
     : { ...findings, verdict: 'unknown', reason: EARLIER_CLIENTS };
 }
 
+/** The action of an operation in a built-in model, with the model's initial value if it has one. */
+type BuiltInAction = Action & { readonly initial?: Value };
+
 /** The action of an operation in any model. */
-export type AnyAction = Action | ModelAction;
+export type AnyAction = BuiltInAction | ModelAction;
 
 /** Returns the action of an operation, or undefined if the operation cannot have had an effect. */
 export function anyActionOf(
@@ -106,15 +133,19 @@ export function anyActionOf(
   history: History,
   operation: Operation,
 ): AnyAction | undefined {
-  return typeof model === 'object' ? modelActionOf(model, operation) : actionOf(model, history, operation);
+  if (isCustomModel(model)) return modelActionOf(model, new PlainValues(history), operation);
+  const { name, initial } = partsOfModel(model);
+  const action = actionOf(name, history, operation);
+  return action === undefined || initial === null ? action : { ...action, initial };
 }
 
 /** Returns whether a few calls to one key, whose actions are of the same model, are linearizable. */
 export function hasOrder(calls: readonly Call<AnyAction>[]): boolean {
+  const first = calls[0]?.action;
   const result =
-    calls[0]?.action.kind === 'custom'
+    first?.kind === 'custom'
       ? searchModelOrder(calls as readonly Call<ModelAction>[], () => false)
-      : searchOrder(calls as readonly Call[], () => false);
+      : searchAfter(first?.initial ?? null)(calls as readonly Call[], () => false);
   return result !== 'none';
 }
 
@@ -132,9 +163,10 @@ function builtInCheck(
   };
 }
 
-function customCheck(model: CustomModel): KeyCheck<ModelAction> {
+function customCheck(model: CustomModel, history: History): KeyCheck<ModelAction> {
+  const values = new PlainValues(history);
   return {
-    actionOf: (_history, operation) => modelActionOf(model, operation),
+    actionOf: (_history, operation) => modelActionOf(model, values, operation),
     search: searchModelOrder,
     select: lastCallsBeforeFailure,
     isSelfContained: false,
@@ -162,12 +194,14 @@ function checkKeys<Effect>(
   }
   if (left.length > 0) reason = OUT_OF_TIME;
   return reason === undefined
-    ? { verdict: 'ok', violations: [] }
+    ? unlessNothingSucceeded(history, { verdict: 'ok', violations: [] })
     : { verdict: 'unknown', violations: [], reason };
 }
 
 /** The budget of each key in the first pass, as a number of deadline checks. */
 const FIRST_PASS_CHECKS = 200;
+/** The budget of the search for another initial value. */
+const ADVICE_CHECKS = 2000;
 
 function callsByKey<Effect>(history: History, check: KeyCheck<Effect>): Iterable<KeyCalls<Effect>> {
   const byKey = new Map<string, { readonly key: Value; readonly calls: KnownCall<Effect>[] }>();
@@ -196,10 +230,15 @@ function violation<Effect>(
   const before =
     check.isSelfContained || earlier.length === 0 ? '' : ` and of the ${earlier.length} before them`;
   const headline = `no order of these operations${nameOf(key)}${before} explains what they returned:`;
+  const moment = operations.reduce(
+    (latest, { completed }) => (Number.isFinite(completed) ? Math.max(latest, completed) : latest),
+    0,
+  );
+  const advice = check.advise?.(calls, moment, atMost(ADVICE_CHECKS, deadline));
   return {
     name: 'not linearizable',
     key,
     operations,
-    drawing: `${headline}\n\n${drawOperations(history, operations)}`,
+    drawing: `${headline}\n\n${drawOperations(history, operations)}${advice === undefined ? '' : `\n\n${advice}`}`,
   };
 }

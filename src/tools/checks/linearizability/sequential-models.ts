@@ -1,7 +1,14 @@
-import { checkOption, type Rule } from '../../../../actors/support/options.ts';
+import {
+  anything,
+  checkOption,
+  oneOf,
+  optionsOf,
+  type Rule,
+  required,
+} from '../../../../actors/support/options.ts';
 import type { History, Operation } from '../history.ts';
-import { isList, sameValue, textOf, type Value } from '../values.ts';
-import { CUSTOM_MODEL, type CustomModel } from './custom-model.ts';
+import { isList, sameValue, textOf, toValue, type Value } from '../values.ts';
+import { CUSTOM_MODEL, type CustomModel, isCustomModel } from './custom-model.ts';
 
 /**
  * Describes what an operation reveals about the value of a register or key, and how it changes that value.
@@ -21,17 +28,47 @@ export type Action =
 
 /**
  * The sequential specification to check against. `register` supports read, write and cas. `kv` supports get,
- * put, append, cas and delete per key. A {@link CustomModel} describes any other object.
+ * put, append, cas and delete per key. Both start without a value, unless you pass an {@link InitializedModel}.
+ * A {@link CustomModel} describes any other object.
  */
-export type SequentialModel = BuiltInModel | CustomModel;
+export type SequentialModel = BuiltInModel | InitializedModel | CustomModel;
 
 type BuiltInModel = 'register' | 'kv';
+
+/**
+ * A built-in model whose register, or each of whose keys, starts with a value.
+ * @example
+ * checkLinearizability(history, { name: 'register', initial: 0 });
+ */
+export interface InitializedModel {
+  readonly name: BuiltInModel;
+  /** The value before the first operation. Null means no value. */
+  readonly initial: Value | object;
+}
+
+const INITIALIZED_MODEL = optionsOf<InitializedModel>({
+  name: required(oneOf(['register', 'kv'])),
+  initial: required(anything),
+});
+
+/** Returns the name and the initial value of a built-in model. */
+export function partsOfModel(model: BuiltInModel | InitializedModel): {
+  readonly name: BuiltInModel;
+  readonly initial: Value;
+} {
+  return typeof model === 'string'
+    ? { name: model, initial: null }
+    : { ...model, initial: toValue(model.initial) };
+}
 
 export const MODEL: Rule = {
   expected: 'one of register, kv, or an object with `initial` and `step`',
   accepts: (value) => value === 'register' || value === 'kv' || (typeof value === 'object' && value !== null),
   checkInside(value, option) {
-    if (typeof value === 'object') checkOption(CUSTOM_MODEL, value, option);
+    if (typeof value !== 'object') return;
+    const isBuiltIn = !isCustomModel(value) && 'name' in value!;
+    checkOption(isBuiltIn ? INITIALIZED_MODEL : CUSTOM_MODEL, value, option);
+    if (isBuiltIn) partsOfModel(value as InitializedModel);
   },
   isRequired: true,
 };

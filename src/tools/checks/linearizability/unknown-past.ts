@@ -4,7 +4,7 @@ import { isList, sameValue, textOf } from '../values.ts';
 import type { Deadline } from '../verdict.ts';
 import { OUT_OF_MEMORY, OUT_OF_TIME } from '../verdict.ts';
 import type { Call } from './calls.ts';
-import { searchOrder } from './order-search.ts';
+import { type OrderSearcher, searchOrder } from './order-search.ts';
 
 /*
  * Searches for the calls to a register that was in use before its history began.
@@ -14,11 +14,33 @@ import { searchOrder } from './order-search.ts';
 const UNSEEN: readonly Value[] = ['\0unseen', ['\0unseen']];
 const BEFORE_ALL = { invoked: -2, completed: -1 };
 
+/** Returns a search for the calls to a register that starts with a value. */
+export function searchAfter(value: Value): OrderSearcher {
+  if (value === null) return searchOrder;
+  return (calls, deadline) =>
+    searchOrder([{ action: { kind: 'write', value }, ...BEFORE_ALL }, ...calls], deadline);
+}
+
+/** Returns an observed value that, as the initial one, explains all results up to a moment. */
+export function startThatExplains(
+  calls: readonly Call[],
+  moment: number,
+  deadline: Deadline,
+): Value | undefined {
+  const known = calls.flatMap((call) => {
+    if (call.completed <= moment) return call;
+    return call.invoked < moment && isChange(call) ? { ...call, completed: Number.POSITIVE_INFINITY } : [];
+  });
+  return [...possibleStarts(known)].find(
+    (value) => !UNSEEN.includes(value) && !deadline() && searchAfter(value)(known, deadline) === 'found',
+  );
+}
+
 /** Like `searchOrder`, but the register may start with any value. Only a few values can matter. */
 export function searchAfterAnyValue(calls: readonly Call[], deadline: Deadline): SearchResult {
   let result: SearchResult = 'none';
   for (const value of possibleStarts(calls)) {
-    const found = searchOrder([{ action: { kind: 'write', value }, ...BEFORE_ALL }, ...calls], deadline);
+    const found = searchAfter(value)(calls, deadline);
     if (found === OUT_OF_MEMORY) result = found;
     else if (found !== 'none') return found;
     if (deadline()) return OUT_OF_TIME;

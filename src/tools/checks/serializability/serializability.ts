@@ -13,6 +13,7 @@ import {
   LIMITS,
   OUT_OF_MEMORY,
   OUT_OF_TIME,
+  unlessNothingSucceeded,
 } from '../verdict.ts';
 import { CYCLE_NAMES, type CycleAnomaly, cycleAnomalies } from './cycle-anomalies.ts';
 import { type Dependency, DependencyGraph } from './dependency-graph.ts';
@@ -48,6 +49,7 @@ const EDGES_MAX = 2_000_000;
 /**
  * Checks serializability by looking for the anomalies of Adya (1999), as Elle does (Kingsbury and Alvaro,
  * 2020): no read may observe an invalid value, and the dependency graph of the transactions must be acyclic.
+ * If no transaction has succeeded, the verdict is `unknown`.
  * @throws BadHistoryError if the history is not well-formed or written values are not unique.
  * @example
  * const { verdict, violations } = checkSerializability(history, { realTime: true });
@@ -58,7 +60,13 @@ export function checkSerializability(
 ): Findings<Anomaly | CycleAnomaly> {
   checkOption(HISTORY, history, 'history');
   checkOptions(OPTIONS, options);
-  const { limits, realTime = false } = options;
+  return unlessNothingSucceeded(history, findAnomalies(history, options));
+}
+
+function findAnomalies(
+  history: History,
+  { limits, realTime = false }: SerializabilityOptions,
+): Findings<Anomaly | CycleAnomaly> {
   const deadline = deadlineOf(limits);
   const transactions = transactionsOf(history);
   const keys = keysOf(history, transactions);

@@ -8,6 +8,7 @@ import {
   type Findings,
   OUT_OF_MEMORY,
   OUT_OF_TIME,
+  unlessNothingSucceeded,
 } from '../verdict.ts';
 import { type SessionHistory, sessionHistoriesOf } from './session-history.ts';
 import { SessionReasons } from './session-reasons.ts';
@@ -45,6 +46,7 @@ const BITS_MAX = 8 * 256 * 1024 * 1024;
 /**
  * Checks the session guarantees of Terry et al. (1994) on a history of puts and gets in which each process is
  * a session. Reports every minimal set of guarantees that cannot all hold, with the operations that prove it.
+ * If no operation has succeeded, the verdict is `unknown`.
  * @throws BadHistoryError if the history is not well-formed or written values are not unique.
  * @example
  * const { violations } = checkSessions(history);
@@ -75,7 +77,7 @@ export function checkSessions(
     }
   }
   if (!parts.every(fitsInMemory)) return conclude(violations, OUT_OF_MEMORY);
-  return conclude(violations, deadline() ? OUT_OF_TIME : undefined);
+  return unlessNothingSucceeded(history, conclude(violations, deadline() ? OUT_OF_TIME : undefined));
 }
 
 function fitsInMemory({ puts, steps }: SessionHistory): boolean {

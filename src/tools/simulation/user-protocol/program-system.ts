@@ -23,8 +23,6 @@ import { SimulatedClients } from './simulated-clients.ts';
 const STABLE_MS = 1000;
 const BLOCKED =
   'after a crash, some requests to running nodes had no response, and ended as `info`. To require a response, use responses() in eventually';
-const UNDECIDED =
-  'the history of a run had too many possible orders to be checked. Use fewer clients, several keys, or a model with fewer states';
 
 /** Runs the program and the checks of a {@link ProtocolDefinition} in a simulated world. */
 export class ProgramSystem implements System {
@@ -32,6 +30,7 @@ export class ProgramSystem implements System {
   readonly cluster: ProgramCluster;
   readonly nodes: readonly string[];
   readonly violations = new ViolationRecorder();
+  undecided: string | undefined;
   readonly #definition: ProtocolDefinition;
   readonly #instrumented: ReturnType<typeof instrumentedProgram> | undefined;
   readonly #recipients: Recipients;
@@ -42,8 +41,6 @@ export class ProgramSystem implements System {
   #watches: readonly Disposable[] = [];
   #checkInvariants = () => {};
   #mustBeSettled = false;
-  /** Whether the check of the history has reached its limit. */
-  #isUndecided = false;
   /** Why a node could not read a frame, which to the protocol looks like a loss. */
   #droppedFrame: string | undefined;
   #working: Promise<unknown> | undefined;
@@ -169,8 +166,8 @@ export class ProgramSystem implements System {
     if (model === undefined) return;
     const { calls } = this.#clients;
     const findings = checkLinearizability(calls.history, model);
-    this.#isUndecided = findings.verdict === 'unknown';
-    if (this.#isUndecided) return;
+    this.undecided = findings.verdict === 'unknown' ? findings.reason : undefined;
+    if (this.undecided !== undefined) return;
     expectOk('linearizability', { ...findings, violations: findings.violations.slice(0, 1) }, calls.times);
   }
 
@@ -198,7 +195,6 @@ export class ProgramSystem implements System {
       ...this.#recipients.notes,
       ...ofCalls,
       ...(this.#clients.wasBlocked ? [BLOCKED] : []),
-      ...(this.#isUndecided ? [UNDECIDED] : []),
     ];
   }
 

@@ -110,6 +110,25 @@ describe('synod simulate', () => {
     expect(stdout).to.match(/^paxos: \d+ seeds, 0 violated/);
   });
 
+  it('is undecided if --until ends it before its --seeds', async () => {
+    const { status, stdout } = await workplace.run(['simulate', '--seeds', '1000000', '--until', '1s']);
+    expect(status).to.equal(3);
+    expect(stdout).to.match(/^undecided: only \d+ of the 1000000 seeds/m);
+  });
+
+  it('is undecided if no operation succeeds in any run', async () => {
+    const failing = moduleBeside('../../tools/simulation/user-protocol/failing-register', import.meta.url);
+    const { status, stdout } = await workplace.run([
+      'simulate',
+      '--seeds',
+      '2',
+      '--protocol',
+      fileURLToPath(failing),
+    ]);
+    expect(status).to.equal(3);
+    expect(stdout).to.include('undecided: no operation succeeded in any run');
+  });
+
   const invalidArguments: Readonly<Record<string, readonly string[]>> = {
     'a non-numeric seed': ['--seed', 'seven'],
     'a negative seed': ['--seed', '-1'],

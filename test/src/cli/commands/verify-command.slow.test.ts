@@ -190,7 +190,27 @@ describe('synod verify', () => {
     }
   });
 
+  it('exits with status 3 if no operation has succeeded', async () => {
+    const text = ['invoke', 'info'].map((type) => line(0, type, 'put', 'a')).join('\n');
+    const { status, stdout } = await workplace.run(['verify', '--model', 'kv', '-'], text);
+    expect(status).to.equal(3);
+    expect(stdout).to.match(/^unknown\n\nno operation succeeded, so/);
+  });
+
+  it('takes an initial value, and suggests it at a first read', async () => {
+    const text = [line(0, 'invoke', 'get', null), line(0, 'ok', 'get', '')].join('\n');
+    const verify = (...flags: string[]) => workplace.run(['verify', '--model', 'kv', ...flags, '-'], text);
+    expect((await verify()).stdout).to.match(/^violated.*If every key starts as "", .*--initial/s);
+    for (const initial of ['""', '']) expect((await verify('--initial', initial)).status).to.equal(0);
+    expect((await verify('--initial', '[')).status).to.equal(2);
+  });
+
   const usages: readonly (readonly [what: string, args: readonly string[], message: RegExp])[] = [
+    [
+      '--initial with another model',
+      ['--model', 'sessions', '--initial', '0', STALE],
+      /--initial requires --model register or kv/,
+    ],
     ['a missing --model', [STALE], /required option '--model <name>' not specified/],
     [
       'an unknown model',

@@ -43,11 +43,12 @@ describe('the benchmark of a program', () => {
     expect(notes.join()).to.match(/^1 of \d+ operations did not finish/);
   });
 
-  it('continues after timeouts, and fails if no operation completes', async () => {
-    const error = await rejectionOf(
-      run(({ request }) => request('0/peer', { type: 'ignored' }, { timeoutMs: 1 })),
+  it('continues after timeouts, and counts none of them as completed', async () => {
+    const { completed, notes } = await run(({ request }) =>
+      request('0/peer', { type: 'ignored' }, { timeoutMs: 1 }),
     );
-    expect(error.message).to.include('no operation has completed');
+    expect(completed).to.equal(0);
+    expect(notes.join()).to.match(/^(\d{2,}) of \1 operations did not finish/);
   });
 
   it('ends at a mistyped role', async () => {

@@ -1,4 +1,10 @@
-import type { History, Operation } from '../../../../src/tools/checks/index.ts';
+import type { History, HistoryVerdict, Operation } from '../../../../src/tools/checks/index.ts';
+
+/** Returns the verdict that a checker must have, given the result of a brute-force search. */
+export function expectedVerdict({ operations }: History, isValid: boolean): HistoryVerdict {
+  if (!isValid) return 'violated';
+  return operations.some(({ outcome }) => outcome === 'ok') ? 'ok' : 'unknown';
+}
 
 /** Yields every permutation of every subset of `items` that contains all items for which `isSure` is true. */
 export function* ordersOf<Item>(

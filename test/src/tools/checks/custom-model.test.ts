@@ -78,7 +78,7 @@ describe('a custom model', () => {
       }),
       { numRuns: 500 },
     );
-    expect([...verdicts]).to.have.members(['ok', 'violated']);
+    expect([...verdicts]).to.have.members(['ok', 'violated', 'unknown']);
   });
 
   it('checks the order of a queue, and reports the first result that it cannot explain', () => {
@@ -129,6 +129,64 @@ describe('a custom model', () => {
       event('ok', 'dequeue', '1', ':a'),
     ];
     expect(checkLinearizability(readHistory('file', lines.join('\n')), queue).verdict).to.equal('ok');
+  });
+
+  const collections: Record<
+    string,
+    readonly [make: (keys: string[]) => unknown, keysOf: (state: never) => string[]]
+  > = {
+    'a Map': [(keys) => new Map(keys.map((key) => [key, 1])), (state: Map<string, 1>) => [...state.keys()]],
+    'a Set': [(keys) => new Set(keys), (state: Set<string>) => [...state]],
+    'an object': [(keys) => Object.fromEntries(keys.map((key) => [key, 1])), Object.keys],
+  };
+  for (const [what, [make, keysOf]] of Object.entries(collections))
+    it(`may keep an order in ${what}`, () => {
+      const cache: CustomModel = {
+        initial: [make([])],
+        step([state], { f, value }) {
+          const keys = keysOf(state as never).filter((key) => key !== value);
+          return f === 'use' ? { state: [make([...keys, value])] } : { state: [state], value: keys[0] };
+        },
+      };
+      const verdictOf = (oldest: string) =>
+        checkLinearizability(
+          inTurn(['use', 'a'], ['use', 'b'], ['use', 'a'], ['oldest', null, oldest]),
+          cache,
+        ).verdict;
+      expect(['b', 'a'].map(verdictOf)).to.deep.equal(['ok', 'violated']);
+    });
+
+  /** Enqueues two values, and dequeues one. */
+  const dequeued = (first: string, second: string, result: string) => {
+    const calls = [
+      ['enqueue', first],
+      ['enqueue', second],
+      ['dequeue', result],
+    ];
+    const lines = calls.flatMap(([f, value]) =>
+      ['invoke', 'ok'].map((type) => `{:process 0, :type :${type}, :f :${f}, :value ${value}}`),
+    );
+    return checkLinearizability(readHistory('h', lines.join('\n'), { independent: false }), queue).verdict;
+  };
+  for (const [one, other] of [
+    [':a', '"a"'],
+    ['a', '"a"'],
+    [':a', 'a'],
+    ['{:a 1}', '{"a" 1}'],
+    ['#t [1]', '[1]'],
+    ['#{1}', '[1]'],
+  ] as const)
+    it(`distinguishes ${one} from ${other}`, () => {
+      expect([
+        dequeued(one, other, one),
+        dequeued(one, '":a"', other),
+        dequeued(other, 'nil', one),
+      ]).to.deep.equal(['ok', 'violated', 'violated']);
+    });
+
+  it('receives 1.0 as a number, unless the history also has 1', () => {
+    expect(dequeued('1.0', '2', '1.0')).to.equal('ok');
+    expect(() => dequeued('1.0', '2', '1')).to.throw('h:5: 1 differs from 1.0 on line 1');
   });
 
   it('cannot blame a system that was in use before', () => {

@@ -4,7 +4,9 @@ import {
   type Edn,
   EdnLiteral,
   EdnMap,
+  EdnNumber,
   EdnSet,
+  EdnTagged,
   Keyword,
   writeEdn,
 } from '../../../../src/tools/checks/formats/edn.ts';
@@ -58,10 +60,14 @@ describe('EDN reader and writer', () => {
     ['+7', 7],
     ['12345678901234567890', 12345678901234567890n],
     ['7N', 7],
-    ['1.5e3', 1500],
-    ['2.50M', 2.5],
+    ['1.5e3', new EdnNumber('1500.0', 1500)],
+    ['1.5', 1.5],
+    ['2.50M', new EdnNumber('2.5M', 2.5)],
+    ['100M', new EdnNumber('100M', 100)],
+    ['100.0M', new EdnNumber('100M', 100)],
+    ['1.5e10M', new EdnNumber('15000000000M', 1.5e10)],
     ['"a\\n\\"b\\"\\u00e9\\\\"', 'a\n"b"é\\'],
-    ['2.50000000000000000001M', new EdnLiteral('2.50000000000000000001M')],
+    ['2.50000000000000000001M', new EdnNumber('2.50000000000000000001M', 2.5)],
     ['\\a', new EdnLiteral('\\a')],
     ['[\\( \\space \\u0041]', ['\\(', '\\space', '\\u0041'].map((text) => new EdnLiteral(text))],
     ['[22/7 0x1f 36rZZ]', ['22/7', '0x1f', '36rZZ'].map((text) => new EdnLiteral(text))],
@@ -74,7 +80,10 @@ describe('EDN reader and writer', () => {
     ['[^:fresh [1] ^{:a 1} {} ^String x]', [[1], new EdnMap([]), new EdnLiteral('x')]],
     ["['a #'b]", [new EdnLiteral('a'), new EdnLiteral('b')]],
     ['[#<Thread <init> main> 1]', [new EdnLiteral('#<Thread <init> main>'), 1]],
-    ['#object[java.lang.Object 0x1f "a"]', [new EdnLiteral('java.lang.Object'), new EdnLiteral('0x1f'), 'a']],
+    [
+      '#object[java.lang.Object 0x1f "a"]',
+      new EdnTagged('object', [new EdnLiteral('java.lang.Object'), new EdnLiteral('0x1f'), 'a']),
+    ],
     [
       '#:net{:port 1, :a/b 2, :_/c 3, "d" 4}',
       new EdnMap([
@@ -86,8 +95,11 @@ describe('EDN reader and writer', () => {
     ],
     ['#::{:port 1}', new EdnMap([[new Keyword('port'), 1]])],
     ['[1 #_2 #_ [3 4] 5]', [1, 5]],
-    ['#inst "2026-11-21"', '2026-11-21'],
-    ['#jepsen.history.Op{:f :read}', new EdnMap([[new Keyword('f'), new Keyword('read')]])],
+    ['#inst "2026-11-21"', new EdnTagged('inst', '2026-11-21')],
+    [
+      '#jepsen.history.Op{:f :read}',
+      new EdnTagged('jepsen.history.Op', new EdnMap([[new Keyword('f'), new Keyword('read')]])),
+    ],
     ['{}', new EdnMap([])],
   ];
   for (const [text, value] of read) {

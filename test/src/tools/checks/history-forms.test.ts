@@ -118,6 +118,10 @@ describe('values in a history', () => {
     ['12345678901234567890', '12345678901234567890N'],
     ['##NaN', '##NaN'],
     ['1e300', '1e300'],
+    ['1.0', '1.00'],
+    ['1.5M', '1.50M'],
+    ['#t #{1 2}', '#t #{2 1}'],
+    ['{a 1, "a" 2}', '{"a" 2, a 1}'],
     ['\\a', '\\a'],
   ];
   for (const [written, read] of same)
@@ -134,11 +138,28 @@ describe('values in a history', () => {
     ['\\a', '"a"'],
     ['a', '"a"'],
     [':a', '"a"'],
+    ['1', '1.0'],
+    ['1.5', '1.5M'],
+    ['#inst "2026"', '"2026"'],
+    ['#a/t [1]', '#b/t [1]'],
   ];
   for (const [written, read] of others)
     it(`treats ${written} and ${read} as different`, () => {
       expect(verdictOf(events(read, written).join('\n'))).to.equal('violated');
     });
+
+  it('treats 1 and 1.0 as equal in JSON, which has one kind of number', () => {
+    expect(verdictOf(JSON.stringify(json(4)).replace(':4', ':3.0'))).to.equal('ok');
+  });
+
+  it('keeps processes apart whose names differ only in their type', () => {
+    const names = [':a', '"a"', 'a', '1', '"1"'];
+    const text = ['invoke', 'ok'].flatMap((type) =>
+      names.map((name) => `{:process ${name}, :type :${type}, :f :read}`),
+    );
+    const { operations } = readHistory('h', text.join('\n'));
+    expect(operations.map(({ process }) => process)).to.deep.equal(['a', '"a"', "'a", 1, '1']);
+  });
 
   it('accepts arbitrary EDN in fields that the checker ignores', () => {
     const odd =
@@ -146,6 +167,96 @@ describe('values in a history', () => {
       ':h ^:x [#_ gone], :i #<Thread main>, :j \'k, :l #inst "2026-12-01", :m 99999999999999999999}';
     const text = events('3').join('\n').replaceAll('}', `, :latency ##-Inf, :error ${odd}}`);
     expect(verdictOf(text)).to.equal('ok');
+  });
+});
+
+describe('the order of events', () => {
+  /** A read of nil on lines 1 and 2, and a write on lines 3 and 4. */
+  const placed = (...fields: string[]) => {
+    const lines = events('nil', '3');
+    return [2, 3, 0, 1].map((event, index) => lines[event]!.replace('}', `, ${fields[index]}}`)).join('\n');
+  };
+  const timed = (...times: unknown[]) => placed(...times.map((time) => `:time ${time}`));
+  const indexed = (...indexes: number[]) => placed(...indexes.map((index) => `:index ${index}`));
+  const both = (times: number[], indexes: number[]) =>
+    placed(...times.map((time, at) => `:time ${time}, :index ${indexes[at]}`));
+  const late = [3, 4, 1, 2];
+  const log = ['1 :invoke :read nil', '1 :ok :read nil', '0 :invoke :write 3', '0 :ok :write 3'];
+
+  for (const [what, text, verdict] of [
+    ['times', timed(...late), 'violated'],
+    ['times beyond 2^53', timed(...late.map((time) => 2n ** 62n + BigInt(time))), 'violated'],
+    ['fractional times', timed('2.0', '2.5', '1.0', '1.5'), 'violated'],
+    ['instants', timed(...late.map((time) => `#inst "2026-01-01T00:00:00.00000${time}Z"`)), 'violated'],
+    ['indexes', indexed(...late), 'violated'],
+    ['times if each client has its own indexes', both(late, [0, 1, 0, 1]), 'violated'],
+    ['indexes if the times are equal', both([1, 1, 1, 1], late), 'violated'],
+    ['the lines if the times are equal', timed(1, 1, 1, 1), 'ok'],
+    ['overlapping operations at a tie between clients', timed(2, 3, 1, 2), 'ok'],
+    ['times that differ slightly from the indexes', both([1, 3, 2, 4], [0, 1, 2, 3]), 'ok'],
+    ['times in JSON', JSON.stringify(json(3).map((event, at) => ({ ...event, time: late[at] }))), 'violated'],
+    [
+      'the timestamps of a log',
+      log.map((line, at) => `INFO [2026-01-01 10:00:00,00${late[at]}] jepsen.util - ${line}`).join('\n'),
+      'violated',
+    ],
+  ])
+    it(`follows ${what}`, () => {
+      expect(verdictOf(text!)).to.equal(verdict);
+    });
+
+  it('pairs events after sorting them, and keeps their lines', () => {
+    const history = readHistory(
+      'h',
+      '{:process 0, :type :ok, :index 1}\n{:process 0, :type :invoke, :f :read, :index 0}',
+    );
+    expect(history.operations[0]).to.include({ f: 'read', outcome: 'ok' });
+    expect(history.lineOf(0)).to.equal(2);
+  });
+
+  for (const [what, text, message] of [
+    [
+      'a missing time',
+      timed(3, 4, 1, 'nil'),
+      /^h:3: the :time is less than that on line 2.*line 4 has no :time/,
+    ],
+    ['repeated indexes', indexed(0, 1, 0, 1), /^h:3: the :index is less.*the same :index/],
+    ['times that contradict the indexes', both(late, [0, 1, 2, 3]), /^h:3: .*follows that of line 1/],
+    [
+      'a completion before its invocation',
+      timed(2, 1, 3, 4),
+      /^h:2: in the order of :time, process 1 completes/,
+    ],
+  ] as const)
+    it(`names the line for ${what}`, () => {
+      expect(() => readHistory('h', text)).to.throw(BadHistoryError, message);
+    });
+});
+
+describe('an initial value', () => {
+  const read = (value: string) => events(value).slice(2);
+  const check = (lines: string[], initial: number | null = null) =>
+    checkLinearizability(readHistory('h', lines.join('\n')), { name: 'register', initial });
+
+  it('is the only value that a read may return before the first write', () => {
+    expect(['0', 'nil', '1'].map((value) => check(read(value), 0).verdict)).to.deep.equal([
+      'ok',
+      'violated',
+      'violated',
+    ]);
+    expect(check([...events('3'), ...read('0')], 0).verdict).to.equal('violated');
+  });
+
+  it('is suggested if it explains the first read, even if a later one is stale', () => {
+    for (const later of [[], events('0'), events('nil', '3')])
+      expect(check([...read('0'), ...later]).violations[0]!.drawing).to.match(
+        /If the register starts as 0, .*--initial/,
+      );
+  });
+
+  it('is not suggested for a read after a write', () => {
+    for (const value of ['nil', '0'])
+      expect(check(events(value, '3')).violations[0]!.drawing).to.not.include('initial');
   });
 });
 

@@ -10,7 +10,7 @@ import {
 } from '../../../../src/tools/checks/index.ts';
 import { checkContinuedHistory } from '../../../../src/tools/checks/linearizability/linearizability.ts';
 import fc from '../../../fast-check.ts';
-import { mayHaveHappened, ordersOf, respectsRealTime } from './brute-force.ts';
+import { expectedVerdict, mayHaveHappened, ordersOf, respectsRealTime } from './brute-force.ts';
 
 /** Returns the register's value after an operation, or undefined if the operation's result is impossible. */
 function applied(
@@ -181,7 +181,7 @@ describe('checkLinearizability', () => {
         fc.property(plans, (given) => {
           const history = historyOf(given);
           const { verdict, violations } = checkLinearizability(history, model);
-          expect(verdict).to.equal(isLinearizable(history) ? 'ok' : 'violated');
+          expect(verdict).to.equal(expectedVerdict(history, isLinearizable(history)));
           if (verdict === 'violated') {
             violated += 1;
             expect(checkLinearizability(partOf(history, violations[0]!.operations), model).verdict).to.equal(
@@ -194,12 +194,24 @@ describe('checkLinearizability', () => {
       expect(violated).to.be.within(300, 2700);
     });
 
+    it(`agrees with a brute-force search from an initial value, for ${what}`, async () => {
+      await fc.assert(
+        fc.property(plans, fc.constantFrom(...STARTS), (given, initial) => {
+          const history = historyOf(given);
+          expect(checkLinearizability(history, { name: model, initial }).verdict).to.equal(
+            expectedVerdict(history, isLinearizable(history, [initial])),
+          );
+        }),
+        { numRuns: 500 },
+      );
+    });
+
     it(`accepts a continued history exactly if some initial value explains it, for ${what}`, async () => {
       await fc.assert(
         fc.property(plans, (given) => {
           const history = historyOf(given);
           expect(checkContinuedHistory(history, model).verdict === 'ok').to.equal(
-            isLinearizable(history, STARTS),
+            expectedVerdict(history, isLinearizable(history, STARTS)) === 'ok',
           );
         }),
         { numRuns: 3000 },

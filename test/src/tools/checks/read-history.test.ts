@@ -119,10 +119,30 @@ describe('reading and writing histories', () => {
     expect(history.operations[0]!.argument).to.equal(':x');
   });
 
-  it('accepts an empty history in every checker', () => {
-    expect(checkLinearizability(readHistory('a', ''), 'kv').verdict).to.equal('ok');
-    expect(checkSerializability(readHistory('a', '\n\n')).verdict).to.equal('ok');
-    expect(checkSessions(readHistory('a', '; nothing\n')).verdict).to.equal('ok');
+  it('leaves a history without a success undecided in every checker', () => {
+    const unsuccessful = (f: string, value: string) =>
+      ['invoke', 'fail', 'invoke', 'info']
+        .map(
+          (type, index) =>
+            `{:process 0, :type :${type}, :f :${f}, :key :x, :value ${value.replace('N', String(index >> 1))}}`,
+        )
+        .join('\n');
+    const anything = { initial: 0, step: () => ({ state: 0 }) };
+    for (const [puts, transactions] of [
+      ['', '; nothing\n'],
+      [unsuccessful('put', 'N'), unsuccessful('txn', '[[:w :x N]]')],
+    ])
+      for (const findings of [
+        checkLinearizability(readHistory('a', puts!), 'kv'),
+        checkLinearizability(readHistory('a', puts!), anything),
+        checkSessions(readHistory('a', puts!)),
+        checkSerializability(readHistory('a', transactions!)),
+      ])
+        expect(findings).to.deep.equal({
+          verdict: 'unknown',
+          violations: [],
+          reason: 'no operation succeeded',
+        });
   });
 });
 

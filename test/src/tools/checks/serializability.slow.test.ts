@@ -9,7 +9,7 @@ import {
   type Value,
 } from '../../../../src/tools/checks/index.ts';
 import fc from '../../../fast-check.ts';
-import { mayHaveHappened, ordersOf, respectsRealTime } from './brute-force.ts';
+import { expectedVerdict, mayHaveHappened, ordersOf, respectsRealTime } from './brute-force.ts';
 
 type Kind = 'append' | 'w';
 type Step = readonly [f: string, key: string, value: Value];
@@ -116,7 +116,7 @@ describe('checkSerializability', () => {
           fc.property(plans, (given) => {
             const history = historyOf(given, kind);
             const { verdict, violations } = checkSerializability(history, { realTime });
-            expect(verdict).to.equal(isSerializable(history, realTime) ? 'ok' : 'violated');
+            expect(verdict).to.equal(expectedVerdict(history, isSerializable(history, realTime)));
             if (verdict !== 'violated') return;
             violated += 1;
             for (const { operations, drawing } of violations) {

@@ -8,7 +8,7 @@ import {
   type SessionGuarantee,
 } from '../../../../src/tools/checks/index.ts';
 import fc from '../../../fast-check.ts';
-import { ordersOf } from './brute-force.ts';
+import { expectedVerdict, ordersOf } from './brute-force.ts';
 
 interface Plan {
   readonly session: number;
@@ -179,7 +179,7 @@ describe('checkSessions', () => {
         const { verdict, violations } = checkSessions(history);
         const names = violations.map(({ guarantees }) => guarantees.join(' or '));
         expect(names).to.have.members(brokenSets(history).map((guarantees) => guarantees.join(' or ')));
-        expect(verdict).to.equal(names.length === 0 ? 'ok' : 'violated');
+        expect(verdict).to.equal(expectedVerdict(history, names.length === 0));
         for (const name of names) found.add(name);
         for (const { operations } of violations) expect(operations).to.not.have.length(0);
       }),
@@ -194,7 +194,7 @@ describe('checkSessions', () => {
       fc.property(plans, (given) => {
         const history = historyOf(given);
         const { verdict, violations } = checkSessions(history, undefined, { siblings: true });
-        if (verdict === 'ok') return;
+        if (verdict !== 'violated') return;
         broken += 1;
         const all = brokenSets(history).map((guarantees) => guarantees.join(' or '));
         for (const { guarantees } of violations)
@@ -250,7 +250,7 @@ describe('checkSessions', () => {
                 ),
             );
             const { verdict, violations } = checkSessions(history, undefined, { siblings, perKey: true });
-            expect(verdict).to.equal(separate.length === 0 ? 'ok' : 'violated');
+            expect(verdict).to.equal(expectedVerdict(history, separate.length === 0));
             expect(violations.map(({ name }) => name)).to.have.members([
               ...new Set(minimal.map((set) => set.join(' or '))),
             ]);
@@ -271,7 +271,7 @@ describe('checkSessions', () => {
             ],
           },
         );
-        expect([...verdicts]).to.have.members(['ok', 'violated']);
+        expect([...verdicts]).to.include.members(['ok', 'violated']);
       });
 
     it('rejects a session that reads a value, another value and the first again, unless siblings is set too', () => {

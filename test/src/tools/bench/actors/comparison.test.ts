@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { drawRows } from '../../../../../src/cli/output/bench-tables.ts';
+import { drawRows, unmeasuredIn } from '../../../../../src/cli/output/bench-tables.ts';
 import { type ComparisonRow, withRatios } from '../../../../../src/tools/bench/actors/comparison.ts';
 import type { Runtime } from '../../../../../src/tools/bench/actors/runtime.ts';
 import { measureWorkloads } from '../../../../../src/tools/bench/actors/workload-subjects.ts';
@@ -14,6 +14,15 @@ function cellsOf(table: string): string[] {
   const lines = table.split('\n').filter((line) => line.startsWith('│'));
   return lines.map((line) => line.replace(/ *│ */g, '|'));
 }
+
+describe('a benchmark', () => {
+  it('is undecided for each operation whose rate is zero', () => {
+    expect(unmeasuredIn([rowOf('durable', 1, 1)])).to.deep.equal([]);
+    expect(unmeasuredIn([rowOf('sqlite', 1, 9), rowOf('durable', 1, 0)]).join()).to.match(
+      /^actors ask has completed too few/,
+    );
+  });
+});
 
 describe('the comparison of actor workloads', () => {
   const rows = [

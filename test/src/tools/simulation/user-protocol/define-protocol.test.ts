@@ -7,6 +7,7 @@ import {
   Violation,
 } from 'synod/simulation';
 import { simulatedProgramSession } from '../../../../../src/tools/inspector/sessions/simulated-program-session.ts';
+import { UndecidedRuns } from '../../../../../src/tools/simulation/swarm/undecided-runs.ts';
 import { rejectionOf } from '../../../../errors.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { definition, protocol, type Register } from './forgetful-register.ts';
@@ -125,6 +126,23 @@ describe('checkProtocol', () => {
     const error = await rejectionOf(checkProtocol(module, { seeds: 1 }));
     expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
     expect(error.message).to.match(/^model: .*invoke/);
+  });
+
+  it('rejects as undecided if no operation succeeds in any run', async () => {
+    const error = await rejectionOf(
+      checkProtocol(moduleBeside('./failing-register', import.meta.url), { seeds: 2 }),
+    );
+    expect(error).to.include({ code: 'SYNOD_UNDECIDED' });
+    expect(error.message).to.include('no operation succeeded in any run');
+  });
+
+  it('tolerates one run without a success, but none whose history is too hard to check', () => {
+    const runs = new UndecidedRuns();
+    runs.add({ seed: 1, undecided: 'no operation succeeded' });
+    runs.add({ seed: 2 });
+    expect(runs.missing).to.equal(undefined);
+    runs.add({ seed: 3, undecided: 'the limit on memory' });
+    expect(runs.missing).to.include('in 1 of 3 runs, first with seed 3');
   });
 
   it('rejects with the violation and a command for the failing seed', async () => {

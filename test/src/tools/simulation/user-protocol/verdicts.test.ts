@@ -29,6 +29,29 @@ describe('the verdict on a protocol', () => {
       await expectBoth(endless, 'messages do not multiply');
     });
 
+  it('depends on the initial value of a built-in model in both tools', async () => {
+    const startingAt = (initial: number) =>
+      define(
+        { on: { go: does((_context, event) => ok(event)) } },
+        {
+          model: { name: 'register', initial },
+          operations: [
+            { to: '0/peer', message: { type: 'go' }, call: { f: 'read' }, result: () => ({ value: 0 }) },
+          ],
+          async workload({ request, invoke }) {
+            const end = invoke({ f: 'read' });
+            await request('0/peer', { type: 'go' });
+            end('ok', { value: 0 });
+          },
+        },
+      );
+    await expectBoth(startingAt(0), 'passed', 1);
+    expect([await explored(startingAt(1)), await simulated(startingAt(1))]).to.deep.equal([
+      'linearizable',
+      'linearizability',
+    ]);
+  });
+
   it('counts no injected fault if the protocol allows none', async () => {
     const protocol = define({ on: { go: does((_context, event) => ok(event)) } });
     expect((await experiment({ protocol, seed: 1 })).injected).to.equal(0);
