@@ -151,6 +151,9 @@ function testChain(folder: () => string): void {
     // The events and their counts change with the timing of the runtime.
     const outline = (text: string) => text.replace(/\d+/g, 'N').match(/^\S.*/gm) ?? [];
     expect(outline(found.printed)).to.include.members(outline(documented!.printed));
+    expect(found.printed).to.match(
+      /: update \{ start: .*\(sent at .*; replica sets .*log\.\d+: \{ .* → undefined/,
+    );
     const replayed = await shell(/reproduce: (.*)/.exec(found.printed)![1]!);
     expect(replayed.printed).to.include(`the violation recurred:\n  ${found.printed.split('\n')[0]}`);
   });

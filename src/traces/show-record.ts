@@ -88,8 +88,12 @@ export function describeEvent(record: ExperimentRecord): string {
 function showState({ actor, on, before, after }: StateChange): string {
   if (before === null) return `${actor} starts: ${showValue(after)}`;
   if (after === null) return `${actor} is removed`;
-  const [from, to] = changedRegions(before, after);
-  return `${actor}: ${showValue(from)} → ${showValue(to)} (${on})`;
+  return `${actor}: ${describeStateChange({ before, after })} (${on})`;
+}
+
+/** Formats the change of a state value, for example `candidate → leader`. */
+export function describeStateChange({ before, after }: Pick<StateChange, 'before' | 'after'>): string {
+  return changedRegions(before, after).map(showValue).join(' → ');
 }
 
 /** Returns the regions of a parallel state that changed, with their values before and after. */

@@ -97,41 +97,49 @@ export interface DetailLevel {
   readonly tails?: boolean;
 }
 
+export interface CopyOptions extends DetailLevel {
+  /** The number of items above which an array, a map or a set counts as long. Defaults to 32. */
+  readonly itemsMax?: number;
+}
+
 /**
  * Returns a plain, size-limited copy of any value. Binaries and long arrays are shown by their size, and
  * functions are omitted. Never throws.
  */
-export function inspectable(value: unknown, { depth = 3, tails = false }: DetailLevel = {}): unknown {
+export function inspectable(
+  value: unknown,
+  { depth = 3, tails = false, itemsMax = ITEMS_MAX }: CopyOptions = {},
+): unknown {
   if (typeof value === 'function') return undefined;
   if (typeof value === 'symbol') return String(value);
   if (typeof value !== 'object' || value === null) return value;
   try {
-    return copyOf(value, { depth, tails });
+    return copyOf(value, { depth, tails, itemsMax });
   } catch (error) {
     // A getter or a `toJSON` method threw.
     return `cannot be read: ${String(error)}`;
   }
 }
 
-function copyOf(value: object, detail: Required<DetailLevel>): unknown {
-  const { depth, tails } = detail;
-  const inner = { depth: depth - 1, tails };
+function copyOf(value: object, detail: Required<CopyOptions>): unknown {
+  const { depth, tails, itemsMax } = detail;
+  const inner = { depth: depth - 1, tails, itemsMax };
   if (isBinary(value)) return unpacked(value, detail) ?? `${value.byteLength} bytes`;
   if (SHOWN in value) return inspectable(value[SHOWN], detail);
   if (isError(value)) return `${value.name}: ${value.message}`;
   if ('toJSON' in value && typeof value.toJSON === 'function') return inspectable(value.toJSON(), detail);
   if (types.isMap(value)) {
-    if (depth > 0 && value.size <= ITEMS_MAX) return copyOf(Object.fromEntries(value), detail);
+    if (depth > 0 && value.size <= itemsMax) return copyOf(Object.fromEntries(value), detail);
     if (depth <= 0 || !tails) return `Map(${value.size})`;
-    const more = value.size - ITEMS_MAX;
+    const more = value.size - itemsMax;
     return copyOf({ more, ...Object.fromEntries([...value].slice(more)) }, detail);
   }
   if (types.isSet(value))
-    return depth > 0 && value.size <= ITEMS_MAX
+    return depth > 0 && value.size <= itemsMax
       ? [...value].map((item) => inspectable(item, inner))
       : `Set(${value.size})`;
   if (Array.isArray(value)) {
-    const more = value.length - ITEMS_MAX;
+    const more = value.length - itemsMax;
     if (depth <= 0 || (more > 0 && !tails)) return `Array(${value.length})`;
     const items = value.slice(Math.max(0, more)).map((item) => inspectable(item, inner));
     return more > 0 ? [{ more }, ...items] : items;
@@ -141,7 +149,7 @@ function copyOf(value: object, detail: Required<DetailLevel>): unknown {
 }
 
 /** Decodes a short binary that contains a packed array or object. Returns undefined for any other binary. */
-function unpacked(bytes: Uint8Array, detail: Required<DetailLevel>): unknown {
+function unpacked(bytes: Uint8Array, detail: Required<CopyOptions>): unknown {
   const [first = 0] = bytes;
   // The MessagePack tags of maps and arrays.
   const isPacked = (first >= 0x80 && first <= 0x9f) || (first >= 0xdc && first <= 0xdf);

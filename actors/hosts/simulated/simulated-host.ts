@@ -76,8 +76,8 @@ export class SimulatedHost implements Host {
   /** The number of incarnations so far, by node name. Includes removed nodes. */
   readonly #incarnations = new Map<string, number>();
   readonly #tracers = new Set<(record: TraceRecord) => void>();
+  readonly #frameWatchers = new Set<(frame: Uint8Array, from: string) => void>();
   #handlers: HostHandlers | undefined;
-  #frameWatcher: ((frame: Uint8Array, from: string) => void) | undefined;
   #inspector: ((event: InspectionEvent) => void) | undefined;
   #disposed = false;
 
@@ -130,7 +130,7 @@ export class SimulatedHost implements Host {
       isUp: (name) => this.#isUp(name),
       faulted: (link, fault) => idleSkip?.noteFrameFault(link, fault),
       deliver: (from, to, frame) => {
-        this.#frameWatcher?.(frame, from);
+        for (const watcher of this.#frameWatchers) watcher(frame, from);
         return this.#deliver(from, to, frame);
       },
       tracer: () => this.#trace,
@@ -413,9 +413,10 @@ export class SimulatedHost implements Host {
     return () => this.#tracers.delete(tracer);
   }
 
-  /** Passes the bytes of each frame that arrives to `watcher`, for checking invariants. Replaces any earlier watcher. */
-  watchFrames(watcher: (frame: Uint8Array, from: string) => void): void {
-    this.#frameWatcher = watcher;
+  /** Passes the bytes of each frame that arrives to `watcher`, for checking invariants. Returns a function that stops the calls. */
+  watchFrames(watcher: (frame: Uint8Array, from: string) => void): () => void {
+    this.#frameWatchers.add(watcher);
+    return () => this.#frameWatchers.delete(watcher);
   }
 
   /** The names of the running nodes. */

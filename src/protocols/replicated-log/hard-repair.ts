@@ -78,14 +78,14 @@ export class HardRepair {
     const conditions = `${bytes} bytes of data, links of ${bytesPerMs} bytes per ms${limit ? ` and a store of ${limit.bytesMax} bytes` : ''}`;
     for (const other of this.#others) host.throttle(other, node, bytesPerMs);
     simulated.limitStore(node, limit);
-    host.watchFrames((frame, from) => this.#noteFrame(frame, from));
+    const stopWatching = host.watchFrames((frame, from) => this.#noteFrame(frame, from));
     const snapshots = this.#snapshots;
     if (!(await this.#repair(limit)))
       throw new Violation(NAME, `${node} still lags after ${this.#starts} starts, with ${conditions}`);
     // A rejoining node may need a later snapshot too, if the logs keep too little.
     this.#checkCopies(this.#starts + Math.max(0, this.#snapshots - snapshots - 1), conditions);
 
-    host.watchFrames(() => {});
+    stopWatching();
     simulated.limitStore(node, undefined);
     host.mendLinks();
     host.loseLate();

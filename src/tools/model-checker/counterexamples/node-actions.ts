@@ -1,6 +1,5 @@
-import { inspect } from 'node:util';
 import { type Message, roleOf } from '../../../../actors/core/address.ts';
-import { shortened } from '../../../support/text.ts';
+import { showMessage } from '../../../traces/show-contents.ts';
 import { showValue } from '../../../traces/show-record.ts';
 import type { Claim } from '../claims.ts';
 import type { ClusterModel } from '../cluster-model.ts';
@@ -143,15 +142,6 @@ export function messagesIn({ frames, protocol }: ClusterModel, numbers: readonly
   const show = protocol.user === undefined ? nameOf : showMessage;
   const envelopes = numbers.flatMap((frame) => frames.envelopesOf(frame));
   return [...new Set(envelopes.map(({ message }) => show(message)))].join(', ');
-}
-
-const FIELDS_LENGTH_MAX = 100;
-
-/** Formats a message of a user's protocol, in which any field may matter. */
-export function showMessage({ type, ...fields }: Message): string {
-  if (Object.keys(fields).length === 0) return type;
-  const text = inspect(fields, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 4 });
-  return `${type} ${shortened(text, FIELDS_LENGTH_MAX)}`;
 }
 
 interface Ballot {

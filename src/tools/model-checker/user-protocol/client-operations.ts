@@ -12,6 +12,7 @@ import {
 } from '../../../../actors/support/options.ts';
 import { isError } from '../../../../actors/support/realms.ts';
 import { MESSAGE } from '../../../cluster/programs/program-cluster.ts';
+import { showMessage } from '../../../traces/show-contents.ts';
 import { type EndCall, type Ending, HistoryRecorder, type Outcome } from '../../checks/history.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
 import { endingFor } from '../../checks/linearizability/custom-model.ts';
@@ -24,7 +25,6 @@ import { textOf, toValue } from '../../checks/values.ts';
 import { READS } from '../../simulation/user-protocol/call-recorder.ts';
 import type { ClientOperation, ProtocolDefinition } from '../../simulation/user-protocol/definition.ts';
 import { BadProtocolError, located, userLocationOf } from '../../simulation/user-protocol/mistakes.ts';
-import { showMessage } from '../counterexamples/node-actions.ts';
 import { clientOf, type ModelOperation } from '../protocol-model.ts';
 
 const OPERATION = required(

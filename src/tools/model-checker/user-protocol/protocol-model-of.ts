@@ -4,6 +4,7 @@ import type { NodeState } from '../../../../actors/core/node.ts';
 import { loadProgram, type Program, type ProgramContext } from '../../../../actors/core/program.ts';
 import type { KeepsDone } from '../../../../actors/core/world.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
+import { changedFields } from '../../../traces/show-contents.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
 import type { AnyAction } from '../../checks/linearizability/linearizability.ts';
 import { tolerates } from '../../simulation/user-protocol/assumptions.ts';
@@ -34,7 +35,6 @@ import type {
   StateCopy,
   UserProtocolModel,
 } from '../protocol-model.ts';
-import { changedFields } from './changed-fields.ts';
 import { ClientOperations } from './client-operations.ts';
 import { RealTimerWatch } from './real-timers.ts';
 import { StateCopies } from './state-copies.ts';

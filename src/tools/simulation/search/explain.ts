@@ -1,10 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { readTrace } from '../../../traces/read-trace.ts';
+import { experiment } from '../experiment.ts';
 import { loadProtocol } from '../load-protocol.ts';
 import { recordExperiment } from '../record.ts';
+import { type Failure, failureOf } from '../swarm/examine.ts';
 import type { SwarmSettings } from '../swarm/swarm.ts';
 import type { Instrument } from '../watch/instrumented-program.ts';
-import { examineSchedule } from './schedule.ts';
+import { observe } from './contents.ts';
+import type { Common, Schedule } from './schedule.ts';
 import { type Failing, shrink } from './shrink.ts';
 import { summarize } from './summary.ts';
 
@@ -24,7 +27,7 @@ export interface Explained {
   readonly injectionsBefore: number;
   /** Whether the failure came only in the restarts that end every experiment, or after them. */
   readonly isAfterRestarts: boolean;
-  /** A summary of the events that led to the failure. */
+  /** The steps that led to the failure, with the contents of their messages and their changes to the contexts. */
   readonly lines: readonly string[];
 }
 
@@ -39,7 +42,7 @@ export async function explain(failing: Failing, options: ExplainOptions): Promis
   const { file, signal, protocol: reference, ...settings } = options;
   const protocol = await loadProtocol(reference);
   const common = { ...settings, protocol };
-  const examine = (schedule: Parameters<typeof examineSchedule>[1]) => examineSchedule(common, schedule);
+  const examine = (schedule: Schedule) => run(common, schedule);
   const shortest = await shrink(failing, { examine, runsMax: RUNS_MAX, ...(signal && { signal }) });
   const { schedule } = shortest;
   const outcome = await recordExperiment(file, {
@@ -47,12 +50,35 @@ export async function explain(failing: Failing, options: ExplainOptions): Promis
     ...schedule,
     protocol: reference,
   });
-  const { records } = readTrace(file, readFileSync(file, 'utf8'));
+  const { failure } = shortest;
+  const all = readTrace(file, readFileSync(file, 'utf8')).records;
+  // A wrong history is found at the end of the run, but nothing after the offending operations explains it.
+  const records = all.filter(({ atMs }) => atMs <= (failure.occurredMs ?? atMs));
   return {
-    message: outcome.violated ? outcome.message : shortest.failure.message,
+    message: outcome.violated ? outcome.message : failure.message,
     injections: schedule.recorded.storm.strikes.length,
     injectionsBefore: failing.schedule.recorded.storm.strikes.length,
     isAfterRestarts: records.some((record) => record.event === 'strike' && record.fault === 'restart'),
-    lines: summarize(records, protocol.steps, shortest.failure),
+    lines: await summarize(records, {
+      ...failure,
+      types: protocol.steps,
+      observe: (wanted) => observe({ ...common, ...schedule }, records, wanted),
+    }),
   };
+}
+
+/** Runs a schedule without collecting its abstract states, which would take much of the time. */
+async function run(
+  common: Common,
+  schedule: Schedule,
+): Promise<{ failure: Failure | undefined; turns: number }> {
+  let turns = 0;
+  const onTurn = (): void => {
+    turns += 1;
+  };
+  const failure = await experiment({ ...common, ...schedule, onTurn }).then(
+    () => undefined,
+    (error: unknown) => failureOf(error, []),
+  );
+  return { failure, turns };
 }

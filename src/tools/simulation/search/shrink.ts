@@ -5,7 +5,7 @@ import type { Failure } from '../swarm/examine.ts';
 import { completed, type Examined, isShort, type Schedule, type WholeSchedule } from './schedule.ts';
 
 export interface ShrinkOptions {
-  readonly examine: (schedule: Schedule) => Promise<Examined>;
+  readonly examine: (schedule: Schedule) => Promise<Pick<Examined, 'failure' | 'turns'>>;
   /** The maximum number of runs. */
   readonly runsMax: number;
   readonly signal?: AbortSignal;

@@ -1,94 +1,164 @@
-import { CLIENTS } from '../../../../actors/core/host.ts';
+import { inert } from '../../../../actors/support/inert.ts';
 import type { ExperimentRecord } from '../../../traces/experiment-record.ts';
-import { describeEvent, showAt, showRecord } from '../../../traces/show-record.ts';
+import { describeEvent, showAt } from '../../../traces/show-record.ts';
 import type { Failure } from '../swarm/examine.ts';
-import { stateOf } from './abstraction.ts';
+import type { Contents } from './contents.ts';
+import { type DescribedStep, describeStep, showStep } from './show-step.ts';
+import { causalPast, type Step, stepsIn } from './steps.ts';
 
 /** The maximum number of lines in a summary. */
-export const LINES_MAX = 32;
-/** The maximum number of lines for external events, and for changes of state. The remaining lines show messages. */
+export const LINES_MAX = 48;
+/** The maximum number of lines for external events. The remaining lines show steps. */
 const EXTERNAL_MAX = 12;
-const CHANGES_MAX = 8;
+/** This many steps before the failure are shown, whatever their kind. */
+const LAST_STEPS = 12;
+/** The contents are read for this many recent steps, and for this many earlier ones that are notable. */
+const RECENT_MAX = 400;
+const NOTABLE_MAX = 100;
+/** A minor step ranks like one that is this many times as common. */
+const MINOR_FACTOR = 4;
 
-/** The events imposed on the cluster from outside, except for changes of speed and of links. */
+/** The events imposed on the cluster from outside, except for changes of speed and of links, and repeated frames. */
 const EXTERNAL: readonly ExperimentRecord['event'][] = [
   'crash',
   'start',
   'degrade',
   'late',
   'filter',
-  'repeat',
   'throttle',
   'pause',
   'damage',
   'member',
 ];
 
-/** Events that are shown on a single line. */
-type Group = readonly [ExperimentRecord, ...ExperimentRecord[]];
-
 interface Line {
   readonly atMs: number;
+  /** The position in the trace. */
+  readonly index: number;
   readonly text: string;
 }
 
+export interface SummaryOptions extends Pick<Failure, 'invariant' | 'occurredMs'> {
+  /** The message types that matter most. By default, all matter equally. */
+  readonly types: readonly string[] | undefined;
+  /** Returns the contents for the records at these positions. */
+  readonly observe: (wanted: ReadonlySet<number>) => Promise<Contents>;
+}
+
 /**
- * Summarizes the events that led to a failure in at most {@link LINES_MAX} lines: the last external events, changes of state
- * and messages. For a wrong history, the summary ends with the offending operations.
- * @param steps The message types to show. By default, all are shown.
+ * Summarizes the records up to a failure in at most {@link LINES_MAX} lines: the last external events, the last steps, and
+ * the earlier steps that are least common.
  */
-export function summarize(
-  all: readonly ExperimentRecord[],
-  steps: readonly string[] | undefined,
-  { invariant, occurredMs }: Partial<Failure> = {},
-): string[] {
-  const records = all.filter(({ atMs }) => atMs <= (occurredMs ?? atMs));
-  const imposed = linesOf(records.filter(({ event }) => EXTERNAL.includes(event)));
-  const external = inOrder([...imposed, ...partitionsIn(records)]).slice(-EXTERNAL_MAX);
-  const changes = linesOf(withoutRepetitions(records.filter(isChangeOfState))).slice(-CHANGES_MAX);
+export async function summarize(
+  records: readonly ExperimentRecord[],
+  { invariant, occurredMs, types, observe }: SummaryOptions,
+): Promise<string[]> {
+  const steps = stepsIn(records);
+  const isOfHistory = occurredMs !== undefined;
   // If requests never complete, the message that matters is often one that had no consequence.
-  const deliveries = invariant === 'liveness' ? records : causalPast(records, occurredMs !== undefined);
-  const ofProtocol = deliveries.filter(
-    (record) => record.event === 'deliver' && record.messages.some((type) => steps?.includes(type) ?? true),
-  );
-  const messages = linesOf(withoutRepetitions(ofProtocol)).slice(
-    external.length + changes.length - LINES_MAX,
-  );
-  return inOrder([...external, ...messages, ...changes]).map(({ text }) => text);
+  const past = new Set(invariant === 'liveness' ? steps : causalPast(steps, isOfHistory));
+  // An invariant may also read a node that has not influenced the last step.
+  const relevant = isOfHistory ? [...past] : steps;
+  const notable = relevant.slice(0, -RECENT_MAX).filter(isNotable);
+  const candidates = [...notable.slice(-NOTABLE_MAX), ...relevant.slice(-RECENT_MAX)];
+  const contents = await observe(new Set(candidates.flatMap(positionsOf)));
+  const described = candidates
+    .map((step) => describeStep(step, contents))
+    .filter(({ step, hasEffect }) => hasEffect || (past.has(step) && step.deliveries.length > 0));
+  const external = inOrder([...externalIn(records), ...partitionsIn(records)]).slice(-EXTERNAL_MAX);
+  const frequencies = new Map<string, number>();
+  for (const trait of described.flatMap(({ traits }) => traits)) increment(frequencies, trait);
+  const shown = ranked(withoutRepetitions(described), types)
+    .slice(0, LINES_MAX - external.length - 1)
+    .map((each) => ({ ...each.step, text: showStep(each, frequencies) }));
+  const lines = inOrder([...external, ...shown]).map(({ atMs, text }) => inert(showAt(atMs, text)));
+  if (shown.length === described.length && candidates.length === relevant.length) return lines;
+  return [
+    `… ${shown.length} of ${steps.length} steps: the last ones, and the least common earlier ones`,
+    ...lines,
+  ];
 }
 
 function inOrder(lines: readonly Line[]): Line[] {
-  return lines.toSorted((a, b) => a.atMs - b.atMs);
+  return lines.toSorted((a, b) => a.index - b.index);
 }
 
-function isChangeOfState(record: ExperimentRecord): boolean {
-  if (record.event !== 'state' || record.before === null || record.after === null) return false;
-  const [before, after] = [record.before, record.after].map((value) =>
-    stateOf({ value, context: undefined }, 1),
-  );
-  return before !== after;
+function increment(counts: Map<string, number>, key: string): number {
+  const count = (counts.get(key) ?? 0) + 1;
+  counts.set(key, count);
+  return count;
 }
 
-/** Keeps the last of equal events, such as heartbeats. */
-function withoutRepetitions(records: readonly ExperimentRecord[]): ExperimentRecord[] {
-  const last = new Map(records.map((record) => [describeEvent(record), record]));
-  return records.filter((record) => last.get(describeEvent(record)) === record);
+function isNotable({ isRestart, states, deliveries }: Step): boolean {
+  return isRestart || states.length > 0 || deliveries.some(({ isStale }) => isStale);
+}
+
+function positionsOf({ index, previous, deliveries }: Step): number[] {
+  return [index, ...(previous === undefined ? [] : [previous]), ...deliveries.map(({ index }) => index)];
+}
+
+/** Keeps the last of equal steps without an effect, such as heartbeats. */
+function withoutRepetitions(steps: readonly DescribedStep[]): DescribedStep[] {
+  const last = new Map(steps.map((step) => [step.cause, step]));
+  return steps.filter((step) => step.hasEffect || last.get(step.cause) === step);
+}
+
+/**
+ * Orders steps by how likely they explain the failure. A bug usually lies on a path that few steps take, so a step falls
+ * behind with each later step that shares its rarest trait or all its traits, and also with its age.
+ */
+function ranked(steps: readonly DescribedStep[], types: readonly string[] | undefined): DescribedStep[] {
+  const counts = new Map<string, number>();
+  const scored = steps.toReversed().map((step, age) => {
+    const withRarest = Math.min(...step.traits.map((trait) => increment(counts, trait)));
+    const withAll = increment(counts, JSON.stringify(step.traits));
+    const score = (withRarest + withAll) * Math.sqrt(age) * (isMinor(step, types) ? MINOR_FACTOR : 1);
+    return { step, score: age < LAST_STEPS ? 0 : score };
+  });
+  return scored.sort((a, b) => a.score - b.score).map(({ step }) => step);
+}
+
+function isMinor({ step, states, hasEffect }: DescribedStep, types: readonly string[] | undefined): boolean {
+  if (!hasEffect) return true;
+  if (types === undefined || step.isRestart || states.length > 0) return false;
+  return !step.deliveries.some(({ messages }) => messages.some((type) => types.includes(type)));
+}
+
+/** Returns the external events. Consecutive events that differ only in their node share a line. */
+function externalIn(records: readonly ExperimentRecord[]): Line[] {
+  const groups: { readonly first: ExperimentRecord; readonly index: number; readonly nodes: string[] }[] = [];
+  for (const [index, record] of records.entries()) {
+    if (!EXTERNAL.includes(record.event)) continue;
+    if (record.event === 'start' && record.atMs === 0 && record.life === 1) continue;
+    const nodes = 'node' in record ? [record.node] : [];
+    const group = groups.at(-1);
+    if (group !== undefined && isAlike(group.first, record)) group.nodes.push(...nodes);
+    else groups.push({ first: record, index, nodes });
+  }
+  return groups.map(({ first, index, nodes }) => {
+    const record = nodes.length > 1 ? { ...first, node: `each of ${nodes.join(', ')}` } : first;
+    return { atMs: first.atMs, index, text: describeEvent(record) };
+  });
+}
+
+function isAlike(one: ExperimentRecord, other: ExperimentRecord): boolean {
+  if (one.atMs !== other.atMs) return false;
+  if (one.event === 'start' && other.event === 'start') return true;
+  return one.event === 'crash' && other.event === 'crash' && one.reason === other.reason;
 }
 
 /** Returns a line for each moment after which other links are cut than before. */
 function partitionsIn(records: readonly ExperimentRecord[]): Line[] {
   const cut = new Set<string>();
-  const byTime = new Map<number, string>();
-  for (const record of records) {
+  const byTime = new Map<number, Line>();
+  for (const [index, record] of records.entries()) {
     if (record.event !== 'link') continue;
     if (record.connected) cut.delete(`${record.from} ${record.to}`);
     else cut.add(`${record.from} ${record.to}`);
-    byTime.set(record.atMs, describeCuts(cut));
+    byTime.set(record.atMs, { atMs: record.atMs, index, text: describeCuts(cut) });
   }
-  const moments = [...byTime];
-  return moments
-    .filter(([, text], index) => text !== (moments[index - 1]?.[1] ?? describeCuts(new Set())))
-    .map(([atMs, text]) => ({ atMs, text: showAt(atMs, text) }));
+  const moments = [...byTime.values()];
+  return moments.filter(({ text }, index) => text !== (moments[index - 1]?.text ?? describeCuts(new Set())));
 }
 
 function describeCuts(cut: ReadonlySet<string>): string {
@@ -98,61 +168,4 @@ function describeCuts(cut: ReadonlySet<string>): string {
     return from < to ? `${from} ↔ ${to}` : [];
   });
   return links.length === 0 ? 'all links are restored' : `the cut links are ${links.join(', ')}`;
-}
-
-/**
- * Returns the deliveries that happened before the last turn, in the sense of Lamport (1978).
- * @param endsAtClient Whether to use the last response to a client instead of that turn.
- */
-function causalPast(records: readonly ExperimentRecord[], endsAtClient: boolean): ExperimentRecord[] {
-  const sent = new Map<string, number>();
-  for (const [index, record] of records.entries())
-    if (record.event === 'send' && !sent.has(record.id)) sent.set(record.id, index);
-  const last = records.findLast(({ event }) => event === 'turn');
-  if (last?.event !== 'turn') return [];
-  /** For each node, the index of the last delivery that can precede the end. */
-  const until = new Map([[endsAtClient ? CLIENTS : last.node, records.length]]);
-  const found: ExperimentRecord[] = [];
-  // Walk backwards. If a delivery is in the causal past, so are all deliveries to its sender before it was sent.
-  for (let index = records.length - 1; index >= 0; index--) {
-    const record = records[index]!;
-    if (record.event !== 'deliver' || index > (until.get(record.to) ?? -1)) continue;
-    found.push(record);
-    // Through the clients, nearly every event would precede every other.
-    if (record.from === CLIENTS) continue;
-    until.set(record.from, Math.max(until.get(record.from) ?? -1, sent.get(record.id) ?? -1));
-  }
-  return found.reverse();
-}
-
-function linesOf(records: readonly ExperimentRecord[]): Line[] {
-  return grouped(records).map((group) => ({ atMs: group[0].atMs, text: showGroup(group) }));
-}
-
-/** Groups consecutive events that differ only in one node. */
-function grouped(records: readonly ExperimentRecord[]): Group[] {
-  const groups: [ExperimentRecord, ...ExperimentRecord[]][] = [];
-  for (const record of records) {
-    const group = groups.at(-1);
-    if (group?.every((other) => isAlike(other, record))) group.push(record);
-    else groups.push([record]);
-  }
-  return groups;
-}
-
-function isAlike(one: ExperimentRecord, other: ExperimentRecord): boolean {
-  if (one.event === 'deliver' && other.event === 'deliver')
-    return one.from === other.from && one.messages.join() === other.messages.join();
-  if (one.event === 'start' && other.event === 'start') return true;
-  return one.event === 'crash' && other.event === 'crash' && one.reason === other.reason;
-}
-
-function showGroup([first, ...others]: Group): string {
-  if (others.length === 0) return showRecord(first);
-  if (first.event === 'deliver') {
-    const to = [first, ...others].map((record) => ('to' in record ? record.to : ''));
-    return showRecord({ ...first, to: [...new Set(to)].join(', ') });
-  }
-  const nodes = [first, ...others].map((record) => ('node' in record ? record.node : ''));
-  return showRecord({ ...first, node: `each of ${nodes.join(', ')}` } as ExperimentRecord);
 }

@@ -67,6 +67,7 @@ describe('synod search', () => {
     const lines = stdout.trimEnd().split('\n');
     expect(lines[0]).to.match(/^reads are confirmed: /);
     expect(lines.filter((line) => line.startsWith('  '))).to.have.length.within(2, LINES_MAX);
+    expect(stdout).to.match(/p1a \{ ballot: \{ round: \d+, .*acceptor sets ballot: \{ round: \d+, /);
     expect(lines.at(-2)).to.match(/^\d+ of \d+ injected faults are needed; reproduce: npx synod replay /);
     const replayed = await workplace.run(['replay', file]);
     expect(replayed.status).to.equal(1);
