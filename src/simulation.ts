@@ -36,6 +36,7 @@ export {
   BadModelError,
   type Call,
   type CheckLimits,
+  type ConsistencyModel,
   type CustomModel,
   type CycleAnomaly,
   checkLinearizability,
@@ -64,6 +65,8 @@ export {
   type SessionAnomaly,
   type SessionCheckOptions,
   type SessionGuarantee,
+  type SessionsModel,
+  type TransactionsModel,
   type Value,
   writeEdnLines,
 } from './tools/checks/index.ts';
@@ -106,6 +109,7 @@ export { type DefinedProtocol, defineProtocol } from './tools/simulation/user-pr
 export type {
   AnyMessage,
   Assumptions,
+  ClientCall,
   ClientExchange,
   ClientOperation,
   ClusterState,

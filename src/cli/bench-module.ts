@@ -16,12 +16,7 @@ import { FaultScript } from '../tools/bench/programs/fault-script.ts';
 import type { ProgramResults } from '../tools/bench/programs/program-bench.ts';
 import { ProgramBench } from '../tools/bench/programs/program-bench.ts';
 import type { History } from '../tools/checks/history.ts';
-import { isCustomModel } from '../tools/checks/linearizability/custom-model.ts';
-import {
-  checkContinuedHistory,
-  checkLinearizability,
-} from '../tools/checks/linearizability/linearizability.ts';
-import { partsOfModel, type SequentialModel } from '../tools/checks/linearizability/sequential-models.ts';
+import { type ConsistencyModel, checkerOf, nameOfModel } from '../tools/checks/models.ts';
 import { clusterOptionsIn } from '../tools/scenario/open-cluster.ts';
 import { rejectOnAbort } from '../tools/scenario/run-script.ts';
 import { CLIENTS_DEFAULT } from '../tools/simulation/experiment-defaults.ts';
@@ -31,7 +26,7 @@ import {
   loadDefinedProtocol,
   programOf,
 } from '../tools/simulation/user-protocol/load-protocol.ts';
-import { BadProtocolError } from '../tools/simulation/user-protocol/mistakes.ts';
+import { BadProtocolError, blamingWorkload } from '../tools/simulation/user-protocol/mistakes.ts';
 import { nameOfInput, readInput } from './input.ts';
 import type { NetworkArguments } from './network-arguments.ts';
 import { networkOptionsOf } from './network-arguments.ts';
@@ -188,7 +183,7 @@ async function openCluster(
 
 function check(
   history: History,
-  model: SequentialModel,
+  model: ConsistencyModel,
   { connect, timeLimit, json }: ModuleBenchArguments,
 ): number {
   const { length } = history.operations;
@@ -196,10 +191,13 @@ function check(
     throw new BadProtocolError(
       'the protocol has a model, but its workload has recorded no call. Use `invoke`',
     );
-  note(`checking that ${length} operations are linearizable`);
-  const checkHistory = connect === undefined ? checkLinearizability : checkContinuedHistory;
-  const findings = checkHistory(history, model, { clock: realClock, timeLimitMs: timeLimit });
-  const name = isCustomModel(model) ? 'custom' : partsOfModel(model).name;
+  const checker = checkerOf(model);
+  note(`checking ${length} operations for ${checker.property}`);
+  const limits = { clock: realClock, timeLimitMs: timeLimit };
+  const findings = blamingWorkload(() =>
+    connect === undefined ? checker.check(history, limits) : checker.checkContinued(history, limits),
+  );
+  const name = nameOfModel(model);
   writeOut(json ? `${JSON.stringify(findingsReport(history, name, findings))}\n` : drawFindings(findings));
   if (findings.verdict === 'violated' && connect !== undefined)
     note(

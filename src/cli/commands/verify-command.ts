@@ -7,27 +7,16 @@ import { UsageError } from '../../support/exit-status.ts';
 import { isPair } from '../../tools/checks/formats/event-list.ts';
 import { readValueFor } from '../../tools/checks/formats/read-history.ts';
 import { DocumentError } from '../../tools/checks/formats/text-scanner.ts';
-import {
-  type CheckLimits,
-  checkLinearizability,
-  checkSerializability,
-  checkSessions,
-  type Findings,
-  type History,
-  readHistory,
-  type Value,
-} from '../../tools/checks/index.ts';
+import { type History, readHistory, type Value } from '../../tools/checks/index.ts';
 import { MODEL, type SequentialModel } from '../../tools/checks/linearizability/sequential-models.ts';
+import { type ConsistencyModel, checkerOf, MODEL_NAMES, type ModelName } from '../../tools/checks/models.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { duration } from '../option-values.ts';
 import { drawFindings, findingsReport, STATUS_BY_VERDICT } from '../output/findings-report.ts';
 import { writeOut } from '../output/streams.ts';
 
-const MODELS = ['register', 'kv', 'transactions', 'sessions'] as const;
-type Model = (typeof MODELS)[number];
-
 interface VerifyArguments {
-  readonly model: Model | FileUrl;
+  readonly model: ModelName | FileUrl;
   readonly initial?: string;
   readonly strict: boolean;
   readonly siblings: boolean;
@@ -47,7 +36,7 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
     .addOption(
       new Option(
         '--model <name>',
-        `data model of the operations: ${MODELS.join(', ')}, or a module that exports "model"`,
+        `data model of the operations: ${MODEL_NAMES.join(', ')}, or a module that exports "model"`,
       )
         .argParser(modelOrModule)
         .makeOptionMandatory(),
@@ -73,10 +62,10 @@ export function verifyCommand(setExitStatus: (status: number) => void): Command 
 }
 
 function modelOrModule(text: string): VerifyArguments['model'] {
-  const known = MODELS.find((name) => name === text);
+  const known = MODEL_NAMES.find((name) => name === text);
   if (known !== undefined) return known;
   if (moduleExists(text)) return moduleUrlOf(text) as FileUrl;
-  throw new InvalidArgumentError(`Allowed choices are ${MODELS.join(', ')}, or the path of a module.`);
+  throw new InvalidArgumentError(`Allowed choices are ${MODEL_NAMES.join(', ')}, or the path of a module.`);
 }
 
 async function loadModel(url: FileUrl): Promise<SequentialModel> {
@@ -102,7 +91,8 @@ async function verify(path: string, options: VerifyArguments): Promise<number> {
     );
   const text = await readInput(path);
   const history = read(nameOfInput(path), text, options);
-  const findings = await check(history, initialOf(text, options), options);
+  const checker = checkerOf(await modelOf(initialOf(text, options), options));
+  const findings = checker.check(history, { clock: realClock, timeLimitMs: options.timeLimit });
   writeOut(
     options.json
       ? `${JSON.stringify(findingsReport(history, options.model, findings))}\n`
@@ -127,7 +117,7 @@ function initialOf(historyText: string, { initial }: VerifyArguments): Value {
 
 function read(file: string, text: string, { model, independent }: VerifyArguments): History {
   // The names of operations say nothing about the arguments of a user's model.
-  const isUnknown = independent === undefined && !MODELS.some((name) => name === model);
+  const isUnknown = independent === undefined && !MODEL_NAMES.some((name) => name === model);
   const history = readHistory(file, text, {
     independent: isUnknown ? false : independent,
   });
@@ -142,21 +132,19 @@ function read(file: string, text: string, { model, independent }: VerifyArgument
   return history;
 }
 
-async function check(
-  history: History,
+async function modelOf(
   initial: Value,
-  { model, strict, siblings, perKey, timeLimit }: VerifyArguments,
-): Promise<Findings> {
-  const limits: CheckLimits = { clock: realClock, timeLimitMs: timeLimit };
+  { model, strict, siblings, perKey }: VerifyArguments,
+): Promise<ConsistencyModel> {
   switch (model) {
     case 'register':
     case 'kv':
-      return checkLinearizability(history, { name: model, initial }, limits);
+      return { name: model, initial };
     case 'transactions':
-      return checkSerializability(history, { limits, realTime: strict });
+      return { name: model, realTime: strict };
     case 'sessions':
-      return checkSessions(history, limits, { siblings, perKey });
+      return { name: model, siblings, perKey };
     default:
-      return checkLinearizability(history, await loadModel(model), limits);
+      return await loadModel(model);
   }
 }

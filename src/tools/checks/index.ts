@@ -38,6 +38,7 @@ export {
 } from './linearizability/custom-model.ts';
 export { checkLinearizability, type LinearizabilityAnomaly } from './linearizability/linearizability.ts';
 export type { InitializedModel, SequentialModel } from './linearizability/sequential-models.ts';
+export type { ConsistencyModel, SessionsModel, TransactionsModel } from './models.ts';
 export type { CycleAnomaly } from './serializability/cycle-anomalies.ts';
 export type { DependencyKind } from './serializability/dependency-graph.ts';
 export { checkSerializability, type SerializabilityOptions } from './serializability/serializability.ts';

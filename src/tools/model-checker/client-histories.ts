@@ -1,33 +1,17 @@
 import type { Envelope } from '../../../actors/core/address.ts';
 import type { Call } from '../checks/linearizability/calls.ts';
-import { type AnyAction, hasOrder } from '../checks/linearizability/linearizability.ts';
+import { hasOrder } from '../checks/linearizability/linearizability.ts';
 import type { Action } from '../checks/linearizability/sequential-models.ts';
+import { Violation } from '../simulation/violation.ts';
 import type { Frames } from './frames.ts';
 import { Interned } from './interned.ts';
-import type { ModelOperation } from './protocol-model.ts';
+import type { ModelOperation, Progress, UserProtocolModel } from './protocol-model.ts';
 import type { Tracked } from './user-protocol/tracked.ts';
-
-/** The state of an operation. */
-type Progress =
-  /**
-   * `ahead` means that the operation has not started. `failed` means that it had no effect and never will.
-   */
-  | { readonly kind: 'ahead' | 'failed' }
-  | {
-      readonly kind: 'asked' | 'refused' | 'unknown';
-      readonly invoked: number;
-      /** If messages are tracked: the responses that are still on their way, as frames that hold only them. */
-      readonly slow?: readonly number[];
-    }
-  | {
-      readonly kind: 'answered';
-      readonly invoked: number;
-      readonly completed: number;
-      readonly action: AnyAction;
-    };
 
 /** A request and its response, as the numbers of frames that hold only them. */
 interface Exchange {
+  /** The index of the operation. */
+  readonly operation: number;
   readonly request: number;
   readonly response?: number;
 }
@@ -39,7 +23,6 @@ export interface ClientHistory {
   readonly exchanges: readonly Exchange[];
   /** The logical time of the history, which is the number of invocations and completions so far. */
   readonly moments: number;
-  readonly isLinearizable: boolean;
   /** Whether an operation was rejected and has not been retried yet. */
   readonly isRefused: boolean;
 }
@@ -51,6 +34,8 @@ export class ClientHistories {
   readonly #frames: Frames;
   /** Memoizes the histories after a frame, by the numbers of both. */
   readonly #received = new Map<string, ClientHistory>();
+  /** The histories that have passed their check. */
+  readonly #valid = new Set<ClientHistory>();
   readonly #tracked: Tracked;
   readonly first: ClientHistory;
 
@@ -75,12 +60,23 @@ export class ClientHistories {
   }
 
   /**
-   * Returns the index of the first operation that was rejected or has not started, or undefined if all are in
-   * flight or complete.
+   * Returns the index of the first operation that was rejected or may start. Returns undefined if all are in flight, complete,
+   * or wait for an operation of their session.
    */
   next({ operations }: ClientHistory): number | undefined {
-    const next = operations.findIndex(({ kind }) => kind === 'refused' || kind === 'ahead');
+    const next = operations.findIndex(
+      ({ kind }, index) =>
+        kind === 'refused' || (kind === 'ahead' && !this.#isSessionBusy(operations, index)),
+    );
     return next === -1 ? undefined : next;
+  }
+
+  #isSessionBusy(operations: readonly Progress[], index: number): boolean {
+    const { session } = this.#operations[index]!;
+    if (session === undefined) return false;
+    return operations.some(
+      ({ kind }, other) => kind === 'asked' && this.#operations[other]!.session === session,
+    );
   }
 
   ask({ operations, moments, exchanges }: ClientHistory, operation: number, request: number): ClientHistory {
@@ -90,7 +86,7 @@ export class ClientHistories {
     return this.#intern(
       operations.with(operation, { kind: 'asked', invoked: moments }),
       moments + 1,
-      this.#tracked.responses ? [...exchanges, { request }] : exchanges,
+      this.#tracked.responses ? [...exchanges, { operation, request }] : exchanges,
     );
   }
 
@@ -143,10 +139,26 @@ export class ClientHistories {
     { to, from, message }: Envelope,
   ): readonly Exchange[] {
     if (!this.#tracked.responses) return exchanges;
-    return exchanges.with(index, {
-      ...exchanges[index]!,
-      response: this.#frames.numberOfMessage(to, from, message),
-    });
+    const response = this.#frames.numberOfMessage(to, from, message);
+    return exchanges.map((exchange) => (exchange.operation === index ? { ...exchange, response } : exchange));
+  }
+
+  /** Checks a history against the model of a user's protocol, or otherwise for linearizability. */
+  violationIn(history: ClientHistory, user: UserProtocolModel | undefined): Violation | undefined {
+    if (this.#valid.has(history)) return undefined;
+    const { operations } = history;
+    const violation = user === undefined ? this.#orderViolationIn(operations) : user.violationIn(operations);
+    if (violation === undefined) this.#valid.add(history);
+    return violation;
+  }
+
+  #orderViolationIn(operations: readonly Progress[]): Violation | undefined {
+    const keys = new Set(this.#operations.map(({ key }) => key));
+    if (keys.values().every((key) => hasOrder(this.#callsOn(operations, key)))) return undefined;
+    return new Violation(
+      'linearizable',
+      'no order of the operations explains the responses that clients received',
+    );
   }
 
   /** Returns whether the history is still linearizable if the action `last` follows all other operations. */
@@ -157,28 +169,22 @@ export class ClientHistories {
 
   #intern(operations: readonly Progress[], moments: number, exchanges: readonly Exchange[]): ClientHistory {
     const create = (number: number): ClientHistory => {
-      const isLinearizable = [...new Set(this.#operations.map(({ key }) => key))].every((key) =>
-        hasOrder(this.#callsOn(operations, key)),
-      );
       const isRefused = operations.some(({ kind }) => kind === 'refused');
-      return { number, operations, exchanges, moments, isLinearizable, isRefused };
+      return { number, operations, exchanges, moments, isRefused };
     };
     return this.at(this.#all.numberOf(JSON.stringify([operations, exchanges]), create));
   }
 
-  #callsOn(operations: readonly Progress[], key?: string): Call<AnyAction>[] {
-    return this.callsOf(operations).flatMap((call, index) =>
-      call !== undefined && this.#operations[index]!.key === key ? [call] : [],
-    );
-  }
-
-  /** Returns the call of each operation, or undefined for an operation that cannot have had an effect. */
-  callsOf(operations: readonly Progress[]): (Call<AnyAction> | undefined)[] {
-    return operations.map((progress, index) => {
-      if (!('invoked' in progress)) return undefined;
-      if (progress.kind === 'answered') return progress;
-      const { unanswered: action } = this.#operations[index]!;
-      return action && { action, invoked: progress.invoked, completed: Number.POSITIVE_INFINITY };
+  /** Returns the calls to one register that may have had an effect. */
+  #callsOn(operations: readonly Progress[], key?: string): Call[] {
+    return operations.flatMap((progress, index): Call[] => {
+      const operation = this.#operations[index]!;
+      if (!('invoked' in progress) || operation.key !== key) return [];
+      const isAnswered = progress.kind === 'answered';
+      const action = isAnswered ? progress.action : operation.unanswered;
+      if (action === undefined || action.kind === 'success') return [];
+      const completed = isAnswered ? progress.completed : Number.POSITIVE_INFINITY;
+      return [{ action, invoked: progress.invoked, completed }];
     });
   }
 }

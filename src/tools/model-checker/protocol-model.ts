@@ -3,8 +3,7 @@ import { CLIENTS } from '../../../actors/core/host.ts';
 import type { NodeState } from '../../../actors/core/node.ts';
 import type { Program, ProgramContext, ProgramReference } from '../../../actors/core/program.ts';
 import type { KeepsDone } from '../../../actors/core/world.ts';
-import type { Call } from '../checks/linearizability/calls.ts';
-import type { AnyAction } from '../checks/linearizability/linearizability.ts';
+import type { Ending, Process } from '../checks/history.ts';
 import type { Action } from '../checks/linearizability/sequential-models.ts';
 import type { SimulatedProtocol } from '../simulation/system.ts';
 import type { ClusterSource } from '../simulation/user-protocol/cluster-states.ts';
@@ -119,8 +118,8 @@ export interface UserProtocolModel {
   unmetIn(state: ClusterSource): Violation | undefined;
   /** Returns what may have misled the properties, in either direction. */
   doubts(): readonly string[];
-  /** Shows a history that is not linearizable. `calls` has the call of each operation that may have had an effect. */
-  draw(calls: readonly (Call<AnyAction> | undefined)[]): string;
+  /** Checks the progress of the operations against the protocol's `model`. */
+  violationIn(operations: readonly Progress[]): Violation | undefined;
   /** Returns the limits of a finished exploration that its bounds do not show. */
   caveats(unanswered: readonly ModelOperation[]): readonly string[];
 }
@@ -139,6 +138,33 @@ export interface Asked {
   readonly message: Message;
 }
 
+/** The result of a successful operation of a user's protocol, which only the protocol's `model` interprets. */
+export interface Success {
+  readonly kind: 'success';
+  readonly ending: Ending;
+  /** Returns a text that only equal results share. */
+  toJSON(): string;
+}
+
+/** The state of an operation. */
+export type Progress =
+  /**
+   * `ahead` means that the operation has not started. `failed` means that it had no effect and never will.
+   */
+  | { readonly kind: 'ahead' | 'failed' }
+  | {
+      readonly kind: 'asked' | 'refused' | 'unknown';
+      readonly invoked: number;
+      /** If messages are tracked: the responses that are still on their way, as frames that hold only them. */
+      readonly slow?: readonly number[];
+    }
+  | {
+      readonly kind: 'answered';
+      readonly invoked: number;
+      readonly completed: number;
+      readonly action: Action | Success;
+    };
+
 /** An operation that a client may start at any time. */
 export interface ModelOperation extends Asked {
   /** The name shown to users, for example `write 1`. */
@@ -148,14 +174,16 @@ export interface ModelOperation extends Asked {
    * never will; `unknown` if the client gives up; `again` if the node rejected it and the client may retry; or undefined if the response
    * belongs to another operation.
    */
-  outcomeOf(answer: Envelope): AnyAction | 'nothing' | 'unknown' | 'again' | undefined;
+  outcomeOf(answer: Envelope): Action | Success | 'nothing' | 'unknown' | 'again' | undefined;
   /**
    * The effect that the operation may have if it never gets a response, or undefined if it has no visible
    * effect.
    */
-  readonly unanswered: AnyAction | undefined;
+  readonly unanswered: Action | undefined;
   /** Identifies the register, if there are several. */
   readonly key?: string;
+  /** If set, the operation starts only after the earlier ones of the same session have ended. */
+  readonly session?: Process;
   /** The nodes that the operation may be sent to. Defaults to the leaders. */
   readonly of?: readonly string[];
   /**

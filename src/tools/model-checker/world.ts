@@ -287,17 +287,13 @@ export class World {
         ? []
         : requestsOf(state).flatMap(({ operation, slow }) => (slow === node ? operation : []));
     const clients = this.clients.receive(state.clients, answers, heldUp);
-    if (!clients.isLinearizable) {
+    const wrongHistory = clients === state.clients ? undefined : this.clients.violationIn(clients, user);
+    if (wrongHistory !== undefined) {
       // An invariant that fails too names the cause more precisely.
       const checked = this.#checks?.after(
         changed(state, { nodes: state.nodes.with(node, next), links, clients }),
       );
-      if (checked instanceof Violation) return checked;
-      return new Violation(
-        'linearizable',
-        user?.draw(this.clients.callsOf(clients.operations)) ??
-          'no order of the operations explains the responses that clients received',
-      );
+      return checked instanceof Violation ? checked : wrongHistory;
     }
     if (clients !== state.clients) this.#options.coverage?.noteResponses(clients);
     const known = this.#addFacts(state.facts, step);

@@ -9,7 +9,11 @@ import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { TimeoutError } from '../../../errors.ts';
 import type { EndCall } from '../../checks/history.ts';
 import { CallRecorder } from '../../simulation/user-protocol/call-recorder.ts';
-import type { ProtocolDefinition, WorkloadClient } from '../../simulation/user-protocol/definition.ts';
+import type {
+  ClientCall,
+  ProtocolDefinition,
+  WorkloadClient,
+} from '../../simulation/user-protocol/definition.ts';
 import type { StartOperation } from '../closed-loop.ts';
 
 /** Runs a protocol's workload against real nodes, and records its calls. */
@@ -87,7 +91,7 @@ export class WorkloadClients {
         this.#requesters.add(client);
         return this.#unlessStopped(this.#request(to, message, options));
       },
-      invoke: (call) => this.#invoke(call),
+      invoke: (call) => this.#invoke(call, client),
     };
   }
 
@@ -103,8 +107,8 @@ export class WorkloadClients {
     return this.#cluster.request<Response>(to, message, { timeoutMs: Number.POSITIVE_INFINITY, ...options });
   }
 
-  #invoke(call: Parameters<WorkloadClient['invoke']>[0]): EndCall {
-    const end = this.calls.invoke(call);
+  #invoke(call: ClientCall, client: number): EndCall {
+    const end = this.calls.invoke(call, client);
     this.recordedBytes += estimateBytes(call.key) + estimateBytes(call.value);
     return (outcome, ending) => {
       end(outcome, ending);

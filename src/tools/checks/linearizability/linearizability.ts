@@ -121,32 +121,9 @@ export function checkContinuedHistory(
     : { ...findings, verdict: 'unknown', reason: EARLIER_CLIENTS };
 }
 
-/** The action of an operation in a built-in model, with the model's initial value if it has one. */
-type BuiltInAction = Action & { readonly initial?: Value };
-
-/** The action of an operation in any model. */
-export type AnyAction = BuiltInAction | ModelAction;
-
-/** Returns the action of an operation, or undefined if the operation cannot have had an effect. */
-export function anyActionOf(
-  model: SequentialModel,
-  history: History,
-  operation: Operation,
-): AnyAction | undefined {
-  if (isCustomModel(model)) return modelActionOf(model, new PlainValues(history), operation);
-  const { name, initial } = partsOfModel(model);
-  const action = actionOf(name, history, operation);
-  return action === undefined || initial === null ? action : { ...action, initial };
-}
-
-/** Returns whether a few calls to one key, whose actions are of the same model, are linearizable. */
-export function hasOrder(calls: readonly Call<AnyAction>[]): boolean {
-  const first = calls[0]?.action;
-  const result =
-    first?.kind === 'custom'
-      ? searchModelOrder(calls as readonly Call<ModelAction>[], () => false)
-      : searchAfter(first?.initial ?? null)(calls as readonly Call[], () => false);
-  return result !== 'none';
+/** Returns whether a few calls to one key, which starts without a value, are linearizable. */
+export function hasOrder(calls: readonly Call[]): boolean {
+  return searchAfter(null)(calls, () => false) !== 'none';
 }
 
 /** @param searchPart The search with which a violation is reduced to a few operations. */

@@ -1,3 +1,4 @@
+import { HISTORY_PROPERTIES } from '../../checks/models.ts';
 import type { Violation } from '../../simulation/violation.ts';
 import { afterSaved, type ClusterModel, isViolation } from '../cluster-model.ts';
 import type { FairEvents } from '../liveness/liveness-check.ts';
@@ -232,11 +233,12 @@ function causesOf({ invariant }: Violation, actions: readonly NodeAction[]): rea
     claims.some(({ subject, value }) =>
       end.claims.some((claim) => claim.subject === subject && claim.value !== value),
     );
+  const isOfHistory = ['linearizable', ...HISTORY_PROPERTIES].includes(invariant);
   const isPart = (action: NodeAction) =>
     action === end ||
     contradicts(action) ||
     ['cut', 'cutOff', 'lose', 'hold'].includes(action.event.kind) ||
-    (invariant === 'linearizable' && action.hasAnswered);
+    (isOfHistory && action.hasAnswered);
   const shown = new Set(actions.filter(isPart).reverse());
   // The set grows during the iteration.
   for (const { causes } of shown) for (const cause of causes) shown.add(cause);

@@ -22,7 +22,8 @@ export class Deadlock extends Violation {}
 export function allAnswered(clients: ClientHistories): Goal {
   return {
     name: 'deadlockFree',
-    isReached: (state) => requestsOf(state).length === 0,
+    // A response lets its session continue, and the next operation may be what another client waits for.
+    isReached: (state) => requestsOf(state).length === 0 || clients.next(state.clients) !== undefined,
     failureIn(state) {
       const names = answerableRequestsOf(state).map(
         ({ operation, to }) => `${clients.operationAt(operation).name} at node ${to}`,
@@ -61,7 +62,7 @@ export function allSettled(settle: Settle, clients: ClientHistories): Goal {
   };
 }
 
-/** Returns whether a client waits, although no fault has occurred and every operation has started. */
+/** Returns whether a client waits, although no fault has occurred and no further operation can start. */
 export function mayDeadlock(state: WorldState, clients: ClientHistories): boolean {
   return !hasFaults(state) && clients.next(state.clients) === undefined && requestsOf(state).length > 0;
 }

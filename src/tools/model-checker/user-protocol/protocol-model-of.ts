@@ -5,8 +5,6 @@ import { loadProgram, type Program, type ProgramContext } from '../../../../acto
 import type { KeepsDone } from '../../../../actors/core/world.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import { changedFields } from '../../../traces/show-contents.ts';
-import type { Call } from '../../checks/linearizability/calls.ts';
-import type { AnyAction } from '../../checks/linearizability/linearizability.ts';
 import { tolerates } from '../../simulation/user-protocol/assumptions.ts';
 import type { ClusterSource } from '../../simulation/user-protocol/cluster-states.ts';
 import { ClusterStates } from '../../simulation/user-protocol/cluster-states.ts';
@@ -31,6 +29,7 @@ import {
 import type {
   ModelOperation,
   PossibleFaults,
+  Progress,
   ProtocolModel,
   StateCopy,
   UserProtocolModel,
@@ -236,8 +235,8 @@ class UserProtocol implements UserProtocolModel {
     return changedFields(this.#copies.of(before as NodeState, elapsedMs), after as NodeState);
   }
 
-  draw(calls: readonly (Call<AnyAction> | undefined)[]): string {
-    return this.#operations.draw(calls);
+  violationIn(operations: readonly Progress[]): Violation | undefined {
+    return this.#operations.violationIn(operations);
   }
 
   caveats(unanswered: readonly ModelOperation[]): string[] {

@@ -1,13 +1,53 @@
 import type { Clock } from '../../../../actors/core/world.ts';
+import { checkOption } from '../../../../actors/support/options.ts';
 import { BadOptionError } from '../../../errors.ts';
 import { EventTimes } from '../../checks/event-times.ts';
-import { type Call, type EndCall, type Ending, type History, HistoryRecorder } from '../../checks/history.ts';
+import {
+  type EndCall,
+  type Ending,
+  type History,
+  HistoryRecorder,
+  PROCESS,
+  type Process,
+} from '../../checks/history.ts';
 import { endingFor } from '../../checks/linearizability/custom-model.ts';
-import type { ProtocolDefinition } from './definition.ts';
+import { type ConsistencyModel, MODEL_NAMES, nameOfModel } from '../../checks/models.ts';
+import type { ClientCall, ProtocolDefinition } from './definition.ts';
 import { BadProtocolError, located, userLocationOf } from './mistakes.ts';
 
 /** The operations of the models whose result is a value. */
 export const READS: readonly string[] = ['read', 'get'];
+
+/** The values of `model`, for error messages. */
+export const ANY_MODEL = `${MODEL_NAMES.map((name) => `'${name}'`).join(', ')} or your own model`;
+
+/** Returns whether a call is a transaction with a read. Without a result, each of its reads would count as nil. */
+export function isReadingTransaction(model: ConsistencyModel, { value }: ClientCall): boolean {
+  if (nameOfModel(model) !== 'transactions' || !Array.isArray(value)) return false;
+  return value.some((step) => step?.[0] === 'r');
+}
+
+/**
+ * Returns the session of a call, or undefined if the model has no sessions.
+ * @throws BadOptionError if the call names a session that is invalid, or that the model would ignore.
+ */
+export function sessionOf(
+  model: ConsistencyModel,
+  { session }: ClientCall,
+  client: number,
+): Process | undefined {
+  checkOption(PROCESS, session, 'call.session');
+  // In a drawing, the sessions 1 and '1' would look the same.
+  if (nameOfModel(model) === 'sessions') return String(session ?? client);
+  if (session === undefined) return undefined;
+  throw new BadOptionError('call.session', session, "no session unless the model is 'sessions'");
+}
+
+/** The processes of a history that belong to one session, or to none. A process has at most one open operation. */
+interface ProcessPool {
+  readonly idle: Process[];
+  size: number;
+}
 
 /** Fewer calls of one kind may all have timed out by chance. */
 const UNENDED_MIN = 5;
@@ -18,7 +58,7 @@ export class CallRecorder {
   count = 0;
   readonly #model: ProtocolDefinition['model'];
   readonly #recorder: HistoryRecorder;
-  readonly #idleProcesses: number[] = [];
+  readonly #pools = new Map<Process | undefined, ProcessPool>();
   /** The time of each event of the history, if there is a clock. */
   readonly times: EventTimes | undefined;
   /** The number of calls, by their `f`. */
@@ -26,7 +66,6 @@ export class CallRecorder {
   readonly #ended = new Set<string>();
   /** By `f`: the note on a result without a `value`, or undefined once one has had it. */
   readonly #valueless = new Map<string, string | undefined>();
-  #processes = 0;
 
   constructor({ model }: ProtocolDefinition, clock?: Clock) {
     this.#model = model;
@@ -53,17 +92,17 @@ export class CallRecorder {
     return this.#recorder.history;
   }
 
-  /** A process of a history has at most one open operation, and is retired by an unknown outcome. */
-  invoke(call: Omit<Call, 'process'>): EndCall {
-    if (this.#model === undefined)
-      throw new BadOptionError(
-        'model',
-        undefined,
-        "'register', 'kv' or your own model if the workload calls invoke",
-      );
+  /** Records the start of a call by the client with this number. */
+  invoke(call: ClientCall, client: number): EndCall {
+    const model = this.#model;
+    if (model === undefined)
+      throw new BadOptionError('model', undefined, `${ANY_MODEL} if the workload calls invoke`);
+    const session = sessionOf(model, call, client);
+    const pool = this.#pools.getOrInsertComputed(session, () => ({ idle: [], size: 0 }));
+    const process = pool.idle.pop() ?? addProcess(pool, session);
+    const { session: _, ...recorded } = call;
     this.count += 1;
-    const process = this.#idleProcesses.pop() ?? this.#processes++;
-    const end = this.#recorder.invoke({ ...call, process });
+    const end = this.#recorder.invoke({ ...recorded, process });
     this.#invoked.set(call.f, (this.#invoked.get(call.f) ?? 0) + 1);
     return (outcome, ending) => {
       const isBare = ending !== undefined && typeof ending !== 'object';
@@ -72,10 +111,15 @@ export class CallRecorder {
         const problem = `the result of "${call.f}" is not an object. Pass it as in end('ok', { value }) or end('ok', { applied })`;
         throw new BadProtocolError(located(userLocationOf(new Error()), problem));
       }
+      if (outcome === 'ok' && ending?.value === undefined && isReadingTransaction(model, call)) {
+        const problem = `a transaction that reads has no result. Pass its steps with the values that it has read, as in end('ok', { value: [['r', 'x', 1]] })`;
+        throw new BadProtocolError(located(userLocationOf(new Error()), problem));
+      }
       if (outcome === 'ok' && READS.includes(call.f)) this.#noteRead(call.f, ending);
-      end(outcome, endingFor(this.#model, ending));
+      end(outcome, endingFor(model, ending));
       this.#ended.add(call.f);
-      if (outcome !== 'info') this.#idleProcesses.push(process);
+      // An unknown outcome retires a process, but the guarantees of a session outlast it.
+      if (outcome !== 'info' || session !== undefined) pool.idle.push(process);
     };
   }
 
@@ -86,4 +130,11 @@ export class CallRecorder {
     const problem = `"${f}" ends with { ${fields.join(', ')} }, so it counts as nil. Pass its result as in end('ok', { value })`;
     this.#valueless.set(f, located(userLocationOf(new Error()), problem));
   }
+}
+
+/** Calls of one session that overlap have no order, so the later one starts a session of its own. */
+function addProcess(pool: ProcessPool, session: Process | undefined): Process {
+  const number = pool.size++;
+  if (session === undefined) return number;
+  return number === 0 ? session : `${session} (${number + 1})`;
 }

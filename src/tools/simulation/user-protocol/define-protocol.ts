@@ -13,7 +13,7 @@ import {
 } from '../../../../actors/support/options.ts';
 import { PROGRAM_RULES } from '../../../cluster/programs/start-program.ts';
 import { BadOptionError } from '../../../errors.ts';
-import { MODEL } from '../../checks/linearizability/sequential-models.ts';
+import { CONSISTENCY_MODEL } from '../../checks/models.ts';
 import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { SimulatedProtocol, SystemOptions } from '../system.ts';
 import { faultsOf, SUPPORTED_FAULTS } from './assumptions.ts';
@@ -69,7 +69,7 @@ const DEFINITION = required(
     constraint: callback,
     deadlockFree: flag,
     times: listOf('field names', text.accepts),
-    model: { ...MODEL, isRequired: false },
+    model: CONSISTENCY_MODEL,
     sizes: nonEmptyListOf('positive integers', whole(1).accepts),
     clients: whole(1),
     faults: listOf(`the faults ${SUPPORTED_FAULTS.join(', ')}`, oneOf(SUPPORTED_FAULTS).accepts),

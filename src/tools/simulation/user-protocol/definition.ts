@@ -2,8 +2,8 @@ import type { Address, Message } from '../../../../actors/core/address.ts';
 import type { Random } from '../../../../actors/core/world.ts';
 import type { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import type { ProgramOptions } from '../../../cluster/programs/start-program.ts';
-import type { Call, EndCall, Ending, Outcome } from '../../checks/history.ts';
-import type { SequentialModel } from '../../checks/linearizability/sequential-models.ts';
+import type { Call, EndCall, Ending, Outcome, Process } from '../../checks/history.ts';
+import type { ConsistencyModel } from '../../checks/models.ts';
 import type { FaultName } from '../faults/index.ts';
 
 /** The argument of `defineProtocol`. */
@@ -40,8 +40,11 @@ export interface ProtocolDefinition extends ProgramOptions {
    * and no fault has occurred.
    */
   readonly deadlockFree?: boolean;
-  /** The operations that the workload records with `invoke` must be linearizable under this model. */
-  readonly model?: SequentialModel;
+  /**
+   * The model that the recorded operations must obey: `'register'`, `'kv'`, `'transactions'`, `'sessions'`, one of these with
+   * options, as in `{ name: 'transactions', realTime: true }`, or a custom model.
+   */
+  readonly model?: ConsistencyModel;
   /** The operations of the model checker, which start in this order. Each is a single request. */
   readonly operations?:
     | readonly ClientOperation[]
@@ -90,6 +93,15 @@ export interface Assumptions {
 /** Conditions by name. */
 export type Predicates = Readonly<Record<string, (cluster: ClusterState) => boolean>>;
 
+/** Describes an operation to the `model`. */
+export interface ClientCall extends Omit<Call, 'process'> {
+  /**
+   * Names the session of the operation, for the model `sessions` only. In a workload, it defaults to the number of the client.
+   * In `operations`, it defaults to 0, and an operation starts only after the previous one of its session has ended.
+   */
+  readonly session?: Process;
+}
+
 /** A request that a client of the model checker sends. */
 export interface ClientOperation {
   /** An address, or only a role, in which case every node is tried. */
@@ -97,8 +109,8 @@ export interface ClientOperation {
   /** The request. The second member admits object literals with further properties. */
   readonly message: Message | (Message & Readonly<Record<string, unknown>>);
   /** The operation for the `model`, as for {@link WorkloadClient.invoke}, or null if the request is none. */
-  readonly call?: Omit<Call, 'process'> | null;
-  /** Interprets the response. Reads and `cas` require it. The `outcome` defaults to `ok`. */
+  readonly call?: ClientCall | null;
+  /** Interprets the response. Reads, `cas` and transactions that read require it. The `outcome` defaults to `ok`. */
   readonly result?: (response: AnyMessage) => Ending & { readonly outcome?: Outcome };
 }
 
@@ -112,7 +124,7 @@ export interface WorkloadClient {
   /** Sends a request in the same way as on threads, but has no time limit by default. */
   readonly request: ProgramCluster['request'];
   /** Records the start of an operation for the `model`. Returns a function that records its outcome. */
-  readonly invoke: (call: Omit<Call, 'process'>) => EndCall;
+  readonly invoke: (call: ClientCall) => EndCall;
 }
 
 /** An invariant is violated if it returns false or throws. */

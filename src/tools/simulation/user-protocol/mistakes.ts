@@ -13,6 +13,23 @@ export function isMistake(error: unknown): error is BadProtocolError {
   return isSynodError(error) && ['SYNOD_BAD_PROTOCOL', 'SYNOD_BAD_MODEL'].includes(error.code);
 }
 
+/** Runs the check of a workload's history. @throws BadProtocolError if the model cannot interpret the history. */
+export function blamingWorkload<Result>(check: () => Result): Result {
+  try {
+    return check();
+  } catch (cause) {
+    if (!isSynodError(cause) || cause.code !== 'SYNOD_BAD_HISTORY') throw cause;
+    throw new BadProtocolError(`the workload has recorded an invalid call: ${withoutLines(cause.message)}`, {
+      cause,
+    });
+  }
+}
+
+/** Removes the line numbers from the message of an error in a history that has no file. */
+export function withoutLines(message: string): string {
+  return message.replace(/^history:\d+: | on line \d+/g, '');
+}
+
 /** The compiled files are in `dist`, but source maps name the sources beside it. */
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url)).replace(/(?<=[\\/])dist[\\/]$/, '');
 const OWN_FOLDER = /^(?:dist[\\/])?(?:src|actors|machines)[\\/]/;

@@ -4,7 +4,7 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { ProgramCluster } from '../../../cluster/programs/program-cluster.ts';
 import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import { excerpt } from '../../../support/text.ts';
-import { checkLinearizability } from '../../checks/linearizability/linearizability.ts';
+import { checkerOf } from '../../checks/models.ts';
 import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { System, SystemOptions } from '../system.ts';
 import { expectOk, type Violation } from '../violation.ts';
@@ -15,6 +15,7 @@ import { ClusterStates } from './cluster-states.ts';
 import { CodeNotes } from './code-notes.ts';
 import type { ClusterState, ProtocolDefinition } from './definition.ts';
 import { checkLocalFlood, FloodCheck } from './flood.ts';
+import { blamingWorkload } from './mistakes.ts';
 import { hasEventually, invariantChecker, unmetIn } from './properties.ts';
 import { Recipients } from './recipients.ts';
 import { SimulatedClients } from './simulated-clients.ts';
@@ -165,10 +166,11 @@ export class ProgramSystem implements System {
     const { model } = this.#definition;
     if (model === undefined) return;
     const { calls } = this.#clients;
-    const findings = checkLinearizability(calls.history, model);
+    const checker = checkerOf(model);
+    const findings = blamingWorkload(() => checker.check(calls.history));
     this.undecided = findings.verdict === 'unknown' ? findings.reason : undefined;
     if (this.undecided !== undefined) return;
-    expectOk('linearizability', { ...findings, violations: findings.violations.slice(0, 1) }, calls.times);
+    expectOk(checker.property, { ...findings, violations: findings.violations.slice(0, 1) }, calls.times);
   }
 
   judgeUnfinished(): Promise<void> {

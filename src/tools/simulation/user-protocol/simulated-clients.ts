@@ -141,7 +141,7 @@ export class SimulatedClients {
       nodes: this.#host.nodes,
       random: derivedRandom(seed, 'client', String(client)),
       request: (to, message, options) => this.#request(client, to, message, options),
-      invoke: (call) => this.calls.invoke(call),
+      invoke: (call) => this.calls.invoke(call, client),
     };
   }
 }
