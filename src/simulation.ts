@@ -78,6 +78,7 @@ export {
   type Explored,
   type ExploredPass,
   type ExploreOptions,
+  type ExploreProgress,
   exploreSmallWorld,
   type FairEvents,
   type MakeClaim,
@@ -86,6 +87,7 @@ export {
   type NamesByRole,
   type ProtocolModel,
   replayModel,
+  type Walked,
   type WorldBounds,
   type WorldEvent,
 } from './tools/model-checker/index.ts';

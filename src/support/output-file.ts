@@ -14,10 +14,15 @@ export interface OutputKind {
  * @param option The name of the option or argument that has the path.
  * @throws BadOptionError if the path names any other file.
  */
-export function checkOutput(option: string, path: string, { name, signature }: OutputKind): void {
-  if (!hasContent(path) || beginsWith(path, Buffer.from(signature))) return;
-  const message = `${option}: ${path} exists and is not ${name}, so it was not replaced. Choose another path, or delete the file`;
+export function checkOutput(option: string, path: string, kind: OutputKind): void {
+  if (!hasContent(path) || isOfKind(path, kind)) return;
+  const message = `${option}: ${path} exists and is not ${kind.name}, so it was not replaced. Choose another path, or delete the file`;
   throw new BadOptionError(option, path, '', message);
+}
+
+/** Returns whether a path names a regular file of this kind. */
+export function isOfKind(path: string, { signature }: OutputKind): boolean {
+  return hasContent(path) && beginsWith(path, Buffer.from(signature));
 }
 
 function hasContent(path: string): boolean {

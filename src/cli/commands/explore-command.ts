@@ -1,31 +1,26 @@
-import { readFileSync, writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
-import { moduleExists, pathOf } from '../../../actors/support/module-files.ts';
-import { isError } from '../../../actors/support/realms.ts';
-import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { checkOutput, type OutputKind } from '../../support/output-file.ts';
-import { versionOfPackage } from '../../support/version.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible } from '../../support/exit-status.ts';
+import { checkOutput } from '../../support/output-file.ts';
 import { PROTOCOL_MODEL_NAMES } from '../../tools/built-in-protocols.ts';
-import { RecordedSession } from '../../tools/inspector/sessions/recorded-session.ts';
-import {
-  DEFAULT_BOUNDS,
-  type Explored,
-  replayModel,
-  traceModel,
-  type WorldBounds,
-} from '../../tools/model-checker/explore.ts';
+import { DEFAULT_BOUNDS, type Explored, type WorldBounds } from '../../tools/model-checker/explore.ts';
 import { exploreOnThread } from '../../tools/model-checker/explore-on-thread.ts';
-import { isBuiltIn, loadSettings } from '../../tools/model-checker/explore-protocol.ts';
-import type { WorldEvent } from '../../tools/model-checker/world-events.ts';
+import { loadSettings } from '../../tools/model-checker/explore-protocol.ts';
 import { COUNTS } from '../../tools/model-checker/world-state.ts';
-import { movedModule, relativeModule } from '../../traces/relative-module.ts';
-import { TRACE_VERSION } from '../../traces/trace.ts';
-import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
+import { type InspectArguments, withInspect } from '../inspect-option.ts';
 import { duration, integer } from '../option-values.ts';
-import { showExplanation, showExplored, showProgress } from '../output/explore-report.ts';
+import { showExplored, showProgress } from '../output/explore-report.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { protocolAmong } from '../protocol-option.ts';
+import {
+  inspectSavedRun,
+  readSavedRun,
+  replaySavedRun,
+  SAVED_RUN,
+  type SavedRun,
+  savedRunOf,
+  writeSavedRun,
+} from '../saved-run.ts';
 
 const BOUND_MAX = 1000;
 
@@ -40,27 +35,12 @@ interface ExploreArguments extends InspectArguments, Partial<WorldBounds> {
   readonly json: boolean;
 }
 
-const SAVED_RUN: OutputKind = { name: 'a saved run', signature: '{"smallWorld":' };
-
-/** The file format that `--save` writes and `--replay` reads. */
-interface SavedRun {
-  readonly smallWorld: 1;
-  readonly settings: {
-    /** The name of a built-in protocol, or the URL of a module. */
-    readonly protocol: string;
-    readonly nodes: number | undefined;
-    readonly operations: number | undefined;
-    readonly after?: readonly WorldEvent[];
-  };
-  readonly events: readonly WorldEvent[];
-}
-
 /** `synod explore`: model-checks a small cluster within bounds. */
 export function exploreCommand(setExitStatus: (status: number) => void): Command {
   const { nodes, operations, timers, crashes, cuts, batches, overlaps, retries } = DEFAULT_BOUNDS;
   const command = new Command('explore')
     .description(
-      'Model-check a small cluster: visit every state that its nodes and clients can reach within the bounds. Exits with status 1 on a violation.',
+      'Model-check a small cluster: visit every state that its nodes and clients can reach within the bounds. Exits with status 1 on a violation, and with 3 if it cannot complete the bounds that you set.',
     )
     .option(
       '--protocol <name>',
@@ -145,7 +125,7 @@ async function explore(options: ExploreArguments): Promise<number> {
   const world: SavedRun['settings'] =
     options.after === undefined
       ? { protocol: options.protocol ?? 'raft', nodes, operations }
-      : settingsAfter(savedRun(options.after, options));
+      : settingsAfter(readSavedRun(options.after, options.protocol));
   // A handler for Ctrl-C could not run during an endless loop, so the user's code runs on this thread only without one.
   const { protocol } = await loadSettings(world);
   return interruptible((signal) =>
@@ -180,69 +160,24 @@ async function search(
   }
   const seconds = (performance.now() - startMs) / 1000;
   writeOut(`${showExplored(explored, { protocol, anyOrder, seconds }, json)}\n`);
-  if (explored.found === undefined) return EXIT_OK;
-  const settings = { ...world, nodes: explored.bounds.nodes, operations: explored.bounds.operations };
-  const run: SavedRun = { smallWorld: 1, settings, events: explored.found.events };
-  if (save !== undefined) saveRun(save, run);
+  if (explored.found === undefined) return explored.undecided === undefined ? EXIT_OK : EXIT_UNKNOWN;
+  const run = savedRunOf(world, explored);
+  if (save !== undefined) writeSavedRun('--save', save, run);
   if (run.events.length === 0) return EXIT_FAILED;
-  if (options.inspect) await inspect(run, options, signal);
+  if (options.inspect) await inspectSavedRun(run, options, signal);
   else if (!json) writeError('synod: add --inspect to open this run in the inspector\n');
   return EXIT_FAILED;
 }
 
 async function replay(file: string, options: ExploreArguments): Promise<number> {
-  const run = savedRun(file, options);
-  const story = await replayModel(await loadSettings(run.settings), run.events);
-  writeOut(`${options.json ? JSON.stringify(story) : showExplanation(story)}\n`);
-  const status = story.violation === undefined ? EXIT_OK : EXIT_FAILED;
+  const run = readSavedRun(file, options.protocol);
+  const status = await replaySavedRun(run, options.json);
   return options.inspect
-    ? interruptible((signal) => inspect(run, options, signal).then(() => status))
+    ? interruptible((signal) => inspectSavedRun(run, options, signal).then(() => status))
     : status;
-}
-
-async function inspect(
-  { settings, events }: SavedRun,
-  options: InspectArguments,
-  signal: AbortSignal,
-): Promise<void> {
-  if (events.length === 0) throw new UsageError('the run has no events to inspect');
-  const traced = await traceModel(await loadSettings(settings), events);
-  const run = { world: 'simulated', protocol: settings.protocol, seed: 0 } as const;
-  const header = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage(), run } as const;
-  await showPage(new RecordedSession({ file: 'synod explore', header, ...traced }, traced), options, signal);
 }
 
 /** Returns settings that start the exploration at the final state of a saved run. */
 function settingsAfter({ settings, events }: SavedRun): SavedRun['settings'] {
   return { ...settings, after: [...(settings.after ?? []), ...events] };
-}
-
-function saveRun(file: string, run: SavedRun): void {
-  try {
-    writeFileSync(
-      file,
-      `${JSON.stringify({ ...run, module: relativeModule(file, run.settings.protocol) })}\n`,
-    );
-  } catch (error) {
-    throw new UsageError(`--save: ${isError(error) ? error.message : String(error)}`);
-  }
-}
-
-function savedRun(file: string, options: ExploreArguments): SavedRun {
-  let run: (SavedRun & { readonly module?: string }) | null;
-  try {
-    run = JSON.parse(readFileSync(file, 'utf8'));
-  } catch (error) {
-    throw new UsageError(`${file}: ${isError(error) ? error.message : String(error)}`);
-  }
-  const recorded = run?.settings?.protocol;
-  if (run?.smallWorld !== 1 || !Array.isArray(run.events) || !(isBuiltIn(recorded) || pathOf(recorded!)))
-    throw new UsageError(`${file} was not written by synod explore --save`);
-  if (isBuiltIn(recorded)) return run;
-  const protocol = options.protocol ?? movedModule(file, recorded!, run.module);
-  if (!isBuiltIn(protocol) && !moduleExists(protocol))
-    throw new UsageError(
-      `${file}: the protocol was at ${pathOf(protocol)}, which does not exist. Name its module with --protocol`,
-    );
-  return { ...run, settings: { ...run.settings, protocol } };
 }

@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { isOfKind } from '../../support/output-file.ts';
 import { shortened } from '../../support/text.ts';
 import { RecordedSession } from '../../tools/inspector/sessions/recorded-session.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
@@ -13,6 +14,7 @@ import { nameOfInput, readInput } from '../input.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { eventNumber, integer, nodeCount } from '../option-values.ts';
 import { writeOut } from '../output/streams.ts';
+import { inspectSavedRun, readSavedRun, replaySavedRun, SAVED_RUN } from '../saved-run.ts';
 import { faultList, protocolReference, settingList } from '../simulate-options.ts';
 
 /** Values in an actor's context are truncated to this length, except with `--verbose`. */
@@ -38,7 +40,7 @@ export function replayCommand(setExitStatus: (status: number) => void): Command 
       'Rerun a recorded simulation with the same faults and compare it event by event. Exits with status 1 if the run ' +
         'diverges or the violation recurs.',
     )
-    .argument('[file]', 'trace written by `synod simulate --trace FILE`')
+    .argument('[file]', 'file written by `synod simulate --trace FILE` or `synod search`')
     .option('--protocol <name>', 'run this protocol instead of the recorded one', protocolReference)
     .option(
       '--seed <number>',
@@ -64,6 +66,7 @@ async function replayRun(
   options: ReplayArguments,
   signal: AbortSignal,
 ): Promise<number> {
+  if (path !== undefined && isOfKind(path, SAVED_RUN)) return replayWalk(path, options, signal);
   const trace = await traceOf(path, options, signal);
   if (!options.inspect) return replayTrace(trace, options, signal);
   const { header } = trace;
@@ -72,6 +75,17 @@ async function replayRun(
   const shown = { ...trace, header: { ...header, run } };
   checkModuleOf(shown);
   await showPage(new RecordedSession(shown), options, signal);
+  return EXIT_OK;
+}
+
+async function replayWalk(path: string, options: ReplayArguments, signal: AbortSignal): Promise<number> {
+  if (options.step || options.until !== undefined || options.seed !== undefined)
+    throw new UsageError(
+      `${path} has a run of the model checker, for which --step, --until and --seed are not available. Use --inspect to go through its steps`,
+    );
+  const run = readSavedRun(path, options.protocol);
+  if (!options.inspect) return replaySavedRun(run, false);
+  await inspectSavedRun(run, options, signal);
   return EXIT_OK;
 }
 

@@ -22,6 +22,7 @@ export function showExplored(explored: Explored, world: World, json: boolean): s
     events,
     depth,
     found,
+    walks,
     bounds: { nodes, operations },
   } = explored;
   const { protocol, seconds } = world;
@@ -29,18 +30,25 @@ export function showExplored(explored: Explored, world: World, json: boolean): s
   const size = `${protocol}, ${counted(nodes, 'node')}, ${counted(operations, 'operation')}`;
   const seen = `${counted(states, 'state')}, ${counted(events, 'event')}, maximum depth ${depth}`;
   const lines = [`${size}: ${seen}; ${seconds.toFixed(1)} s`];
-  const bounds = `bounds: ${flagsOf(explored.bounds)}`;
+  const bounds = explored.walks?.hasFound
+    ? 'found by a random walk, which has no bounds on timers and faults'
+    : `bounds: ${flagsOf(explored.bounds)}`;
   const notes = explored.caveats.map((caveat) => `note: ${caveat}`);
   if (found !== undefined) return [...lines, showExplanation(found.story), bounds, ...notes].join('\n');
   return [
     ...lines,
-    'no violations',
+    showVerdict(explored.undecided),
     coverageOf(explored, world),
     ...passesOf(explored, world),
+    ...(walks?.count ? [`  ${counted(walks.count, 'random walk')} (${counted(walks.events, 'event')})`] : []),
     ...leftOutOf(explored),
     bounds,
     ...notes,
   ].join('\n');
+}
+
+function showVerdict(undecided: string | undefined): string {
+  return undecided === undefined ? 'no violations' : `undecided: ${undecided}`;
 }
 
 export function showExplanation({ violation, lines }: Explanation): string {

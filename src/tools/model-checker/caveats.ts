@@ -1,9 +1,9 @@
 import type { ClusterModel } from './cluster-model.ts';
-import type { Explanation } from './counterexamples/explanation.ts';
 import type { Coverage, RolePart } from './nodes/coverage.ts';
 import { BRANCHING } from './nodes/draws.ts';
 import type { Passes } from './search/passes.ts';
 import { LONG_PASS } from './search/passes.ts';
+import type { SearchResult } from './search/search.ts';
 
 const ADDITIONS =
   'shared turns, messages during a flush, lost responses, overtaken requests and crashes within a turn';
@@ -17,19 +17,12 @@ const CONSTRAINED =
 export function caveatsOf(
   { protocol: { user }, nodes: { used }, operations, names, liveness, checks, coverage }: ClusterModel,
   passes: Passes,
-  deadlock: Explanation | undefined,
 ): string[] {
   const { space, isWhole, found } = passes.main;
   const caveats = used.fixedDraws ? [FIXED_DRAWS] : [];
   if (found !== undefined && user?.readsTime)
     caveats.push('messages took no time, so successive steps can read the same time');
   if (found !== undefined) return caveats;
-  if (deadlock !== undefined)
-    caveats.push(
-      [`${deadlock.violation!.message}. With deadlockFree, this is a violation`, ...deadlock.lines].join(
-        '\n  ',
-      ),
-    );
   if (!isWhole && passes.areBasicRunsWhole)
     caveats.push(
       `only the basic runs are complete. There were too many states with other draws, repeated requests, ${ADDITIONS}`,
@@ -65,6 +58,26 @@ export function caveatsOf(
   if (space.hasOwnClocks && used.timersMax > 2)
     caveats.push('a node had more than two timers at once, and some of their orders may be missing');
   return caveats;
+}
+
+/**
+ * Returns what an exploration without a violation still lacks in order to pass, with a remedy.
+ * @param isOpenEnded Whether the exploration was only asked to search until its time is over.
+ */
+export function whyUndecided(
+  { protocol: { user }, operations, coverage }: ClusterModel,
+  { main, results }: Passes,
+  isOpenEnded: boolean,
+): string | undefined {
+  if (!isOpenEnded && !main.isWhole)
+    return 'some runs within the bounds were not explored before the time or the memory ran out. Allow more, or lower the bounds';
+  const coversIdealRuns = ({ space, bySurprises }: SearchResult): boolean =>
+    space.surprises !== undefined && space.timers >= main.space.timers && bySurprises.length > 0;
+  if (!main.isWhole && !results.some(coversIdealRuns))
+    return 'not even the basic runs without surprises were completed. Allow more time, or use fewer operations';
+  if (user?.hasModel && operations.length > 0 && !coverage.hasSuccess)
+    return 'no operation succeeded in any run, so the model has checked nothing. Check that the nodes respond to `operations` within the bounds';
+  return undefined;
 }
 
 function undecidedGoals(names: readonly string[], isWhole: boolean, hasFixedDraws: boolean): string[] {

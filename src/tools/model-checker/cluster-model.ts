@@ -100,8 +100,11 @@ export async function createClusterModel(options: ClusterModelOptions): Promise<
     start = await settled(world, stateOrThrow(world.take(start, step)!));
   }
   for (const event of options.after) start = stateOrThrow(await afterSaved(world, start, event));
+  // Searches do not store pauses, so every paused node catches up first.
+  for (const [index, ms] of start.pausedMs.entries())
+    start = stateOrThrow(world.take(start, await nodes.step(start.nodes[index]!, { kind: 'pass', ms }))!);
   // Setup events do not count toward the bounds.
-  start = { ...start, ...NO_COUNTS, hasOtherFaults: hasFaults(start) };
+  start = { ...start, ...NO_COUNTS, pausedMs: [], hasOtherFaults: hasFaults(start) };
   const isFresh = user !== undefined && options.after.length === 0;
   return { protocol, names, operations, frames, nodes, world, liveness, checks, coverage, start, isFresh };
 }

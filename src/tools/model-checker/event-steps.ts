@@ -12,6 +12,8 @@ export class EventSteps {
   /** For each node, the last step in which it was active. */
   readonly active: (Step | undefined)[] = [];
   readonly draws: Draw[] = [];
+  /** For how long the receiver of the event's frame has been paused. */
+  pausedMs = 0;
   readonly #nodes: NodeStates;
   readonly #variation: Variation;
 
@@ -30,8 +32,7 @@ export class EventSteps {
 
   /** Takes a step in which only the draws vary. */
   plain(state: NodeState, event: NodeEvent): Stepped {
-    const step =
-      this.#variation.draws === undefined ? this.#nodes.step(state, event) : this.#drawn(state, event);
+    const step = this.#variation.draws === undefined ? this.#step(state, event) : this.#drawn(state, event);
     return types.isPromise(step) ? step.then((found) => this.#record(found)) : this.#record(step);
   }
 
@@ -66,13 +67,23 @@ export class EventSteps {
   /** Passes only the offsets that the step uses, because the others belong to later steps and would defeat the memo. */
   async #drawn(state: NodeState, event: NodeEvent): Promise<Step | undefined> {
     const offsets = this.#variation.draws?.slice(this.draws.length) ?? [];
-    let step = await this.#nodes.step(state, event);
+    let step = await this.#step(state, event);
     for (const [index, offset] of offsets.entries()) {
       if (step !== undefined && index >= step.draws.length) break;
       if (offset !== 0)
         step = await this.#nodes.step(state, { ...event, draws: offsets.slice(0, index + 1) });
     }
     return step;
+  }
+
+  /** A pause affects a step only if the step starts a timer beside older ones. Any other step is memoized for all pauses. */
+  #step(state: NodeState, event: NodeEvent): Stepped {
+    const { seed } = this.#variation;
+    const step = this.#nodes.step(state, event, seed);
+    if (this.pausedMs === 0 || event.kind !== 'frame') return step;
+    const paused = (usual: Step | undefined): Stepped =>
+      usual && usual.slackMs > 0 ? this.#nodes.step(state, { ...event, lateMs: this.pausedMs }, seed) : usual;
+    return types.isPromise(step) ? step.then(paused) : paused(step);
   }
 
   #record(step: Step | undefined): Step | undefined {

@@ -4,10 +4,9 @@ import { unpackError } from '../../../actors/platform/thread-errors.ts';
 import { threadFile } from '../../../actors/platform/worker-threads.ts';
 import { simulationThreads } from '../simulation/swarm/simulation-threads.ts';
 import { BadProtocolError } from '../simulation/user-protocol/mistakes.ts';
-import type { Explored } from './explore.ts';
+import type { Explored, ExploreProgress } from './explore.ts';
 import type { NamedSettings } from './explore-protocol.ts';
 import type { ExploreOutcome, ExploreTask } from './explore-thread.ts';
-import type { SearchProgress } from './search/search.ts';
 
 const THREAD = threadFile('explore-thread', import.meta.url);
 /** How long the thread may take to stop, after the time limit and after an interruption. */
@@ -16,7 +15,7 @@ const GRACE_MS = { until: 10_000, signal: 2000 };
 interface ThreadOptions {
   readonly untilMs: number;
   readonly signal: AbortSignal;
-  onProgress(progress: SearchProgress): void;
+  onProgress(progress: ExploreProgress): void;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
 import { emitWarning } from '../../../actors/support/inert.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, countMax, flag, optionsOf } from '../../../actors/support/options.ts';
@@ -31,13 +31,13 @@ const EXPLORE_OPTIONS = optionsOf<ExploreProtocolOptions>({
 });
 
 /**
- * Model-checks a protocol like `synod explore`, for use in any test runner. Resolves if all states within the bounds
- * were visited or, with `isWhole` false and a caveat, if only the basic runs fit into `statesMax`.
+ * Model-checks a protocol like `synod explore`, for use in any test runner. Resolves once all states within the bounds
+ * were visited.
  *
  * @param module The URL or path of a module that exports the result of `defineProtocol` as `protocol`.
  * @throws Violation with a shortened counterexample, and a command that opens it in the inspector.
  * @throws BadProtocolError if the protocol has a mistake, or a state that cannot be compared.
- * @throws BadOptionError if the bounds admit too many states.
+ * @throws SynodError with the code `SYNOD_UNDECIDED` if the bounds admit too many states, or if no operation succeeded.
  * @example
  * ```ts
  * it('is linearizable', () => exploreProtocol(new URL('./protocol.ts', import.meta.url), { surprises: 3 }));
@@ -69,12 +69,7 @@ export async function exploreProtocol(
     ].join('\n');
     throw violation;
   }
-  if (!explored.areBasicRunsWhole || (!explored.isWhole && explored.unreached.length > 0))
-    throw new BadOptionError(
-      'options',
-      options,
-      `smaller bounds, because these admit over ${explored.states} states`,
-    );
+  if (explored.undecided !== undefined) throw new SynodError('SYNOD_UNDECIDED', explored.undecided);
   for (const goal of explored.unreached)
     emitWarning(
       new SynodError(

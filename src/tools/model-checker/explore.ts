@@ -20,7 +20,8 @@ import type { ProtocolDefinition } from '../simulation/user-protocol/definition.
 import { BadProtocolError } from '../simulation/user-protocol/mistakes.ts';
 import { Violation } from '../simulation/violation.ts';
 import type { Instrument } from '../simulation/watch/instrumented-program.ts';
-import { caveatsOf } from './caveats.ts';
+import { withBreaks } from './breaks.ts';
+import { caveatsOf, whyUndecided } from './caveats.ts';
 import { type ClusterModel, createClusterModel } from './cluster-model.ts';
 import { type EventTrace, traceEvents } from './counterexamples/event-trace.ts';
 import { type Explanation, explain } from './counterexamples/explanation.ts';
@@ -33,6 +34,7 @@ import type { Finding, SearchProgress, Trail } from './search/search.ts';
 import { defaultBoundsOf, protocolModelOf } from './user-protocol/protocol-model-of.ts';
 import type { Tracked } from './user-protocol/tracked.ts';
 import { UntrackedError } from './user-protocol/tracked.ts';
+import { type Walked, Walks } from './walks/walks.ts';
 import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
 import { COUNTS, NO_COUNTS } from './world-state.ts';
 
@@ -63,18 +65,29 @@ export interface ExploreOptions extends ModelSettings {
   /** Whether to explore independent events in only one order (partial-order reduction). Defaults to true. */
   readonly reduces?: boolean;
   /**
-   * Whether to alternate with searches in any order, whose bounds rise up to the given ones, as `synod explore` does
-   * by default. Defaults to false.
+   * Whether to alternate with random walks and with searches in any order, as `synod explore` does by default. Defaults
+   * to false.
    *
-   * There is one such search without faults, one for each kind of fault, and one with all kinds together. At first,
+   * The walks use each kind of fault any number of times, unless its bound is 0. The bounds of the searches in any order
+   * rise up to the given ones. There is one such search without faults, one for each kind of fault, and one with all kinds together. At first,
    * each of them lets no timer fire. When a search finishes and has left out a timer, it runs again and allows one
    * more timer, up to `timers`.
    */
   readonly alternates?: boolean;
+  /** Whether to take only the random walks, as `synod search` does beside its simulations. Defaults to false. */
+  readonly onlyWalks?: boolean;
+  /** The seed of the random walks. Defaults to 1. */
+  readonly seed?: number;
   /** The maximum number of states to keep in memory. Defaults to 2,000,000. */
   readonly statesMax?: number;
   /** Called with the progress several times per second. Return true to stop the exploration. */
-  readonly isOver?: (progress: SearchProgress) => boolean;
+  readonly isOver?: (progress: ExploreProgress) => boolean;
+}
+
+/** The progress of the searches and of the random walks. */
+export interface ExploreProgress extends SearchProgress {
+  /** Undefined if the exploration takes no walks. */
+  readonly walks: Walked | undefined;
 }
 
 export const BOUND_RULES = {
@@ -98,6 +111,8 @@ const EXPLORE_OPTIONS = required(
     instruments: INSTRUMENTS,
     reduces: flag,
     alternates: flag,
+    onlyWalks: flag,
+    seed: countMax(0),
     statesMax: countMax(1),
     isOver: callback,
   }),
@@ -112,7 +127,9 @@ export interface ExploredPass extends Pick<Explored, 'states' | 'bySurprises' | 
 }
 
 /** The result of an exploration. */
-export interface Explored extends SearchProgress {
+export interface Explored extends ExploreProgress {
+  /** If the exploration has found no violation, but has not checked enough to pass: what is missing, with a remedy. */
+  readonly undecided: string | undefined;
   /** Whether all states within the bounds were explored. */
   readonly isWhole: boolean;
   /** Whether at least the basic runs within the bounds were explored. See docs/protocols/model-checking.md. */
@@ -135,7 +152,7 @@ export interface Explored extends SearchProgress {
   readonly neverFired: NamesByRole;
   /** The size of the cluster and the bounds that applied, including the defaults. */
   readonly bounds: WorldBounds;
-  /** What the protocol uses that was not explored, and any deadlock that is no violation. */
+  /** What the protocol uses that was not explored. */
   readonly caveats: readonly string[];
   /** For each bound, the number of states in which it excluded events. */
   readonly leftOut: LeftOut;
@@ -178,6 +195,8 @@ const ALL_FAULTS: PossibleFaults = {
   losesResponses: true,
   keepsUnflushed: true,
   stopsSending: true,
+  delays: true,
+  pauses: true,
 };
 
 /**
@@ -198,29 +217,49 @@ const ALL_FAULTS: PossibleFaults = {
  */
 export async function exploreSmallWorld(options: ExploreOptions): Promise<Explored> {
   checkOptions(EXPLORE_OPTIONS, options);
-  return withModel(options, false, (model) => explore(model, options));
+  return withModel(options, false, (model, createModel) => {
+    const bounds = boundsOf(options);
+    if (model instanceof Violation)
+      return { ...unsearched(bounds), found: { story: { violation: model, lines: [] }, events: [] } };
+    const faults = {
+      ...(model.protocol.user?.faults ?? ALL_FAULTS),
+      ...(options.retries !== undefined && { losesResponses: true }),
+    };
+    const walks = new Walks({ seed: options.seed ?? 1, bounds, faults, createModel });
+    if (options.onlyWalks) return walkOnly(walks, options);
+    return explore(model, faults, options.alternates ? walks : undefined, options);
+  });
 }
 
-async function explore(model: ClusterModel | Violation, options: ExploreOptions): Promise<Explored> {
+async function walkOnly(walks: Walks, options: ExploreOptions): Promise<Explored> {
+  const result = (): Explored => ({ ...unsearched(boundsOf(options)), walks: walks.extent });
+  const isOver = (): boolean => options.isOver?.(result()) ?? false;
+  await withBreaks(isOver, (breaks) => walks.run(breaks));
+  const found = walks.found && (await counterexampleOf(walks.found.model, options, walks.found, isOver));
+  return { ...result(), found, caveats: found?.story.notes ?? [] };
+}
+
+async function explore(
+  model: ClusterModel,
+  faults: PossibleFaults,
+  walks: Walks | undefined,
+  options: ExploreOptions,
+): Promise<Explored> {
   const bounds = boundsOf(options);
-  if (model instanceof Violation) return foundAtStart(model, bounds);
   const { user } = model.protocol;
-  const { surprises, alternates = false, statesMax = STATES_MAX, isOver = () => false } = options;
+  const { surprises, alternates = false, statesMax = STATES_MAX } = options;
   const passes = new Passes(
     model,
     { ...bounds, surprises },
     {
-      alternates,
+      walks,
       mayAddTimers: user !== undefined && options.timers === undefined,
-      faults: {
-        ...(user?.faults ?? ALL_FAULTS),
-        ...(options.retries !== undefined && { losesResponses: true }),
-      },
+      faults,
       // An invariant that remembers, or a constraint, can distinguish the orders of independent events.
       reduces: (options.reduces ?? true) && !user?.remembers && user?.constraint === undefined,
     },
   );
-  const progress = (): SearchProgress => {
+  const progress = (): ExploreProgress => {
     const { main, results } = passes;
     const total = (count: 'states' | 'events'): number =>
       results.reduce((sum, result) => sum + result[count], 0);
@@ -229,24 +268,19 @@ async function explore(model: ClusterModel | Violation, options: ExploreOptions)
       states: alternates ? total('states') : main.states,
       events: total('events'),
       depth: main.depth,
+      walks: walks?.extent,
       bySurprises,
     };
   };
-  await passes.run(statesMax, () => isOver(progress()));
+  const isOver = (): boolean => options.isOver?.(progress()) ?? false;
+  await passes.run(statesMax, isOver);
 
   const { isWhole, leftOut, space, found: finding } = passes.main;
-  let overMs: number | undefined;
-  const isTooLate = (): boolean => {
-    if (isOver(progress())) overMs ??= realClock.now();
-    return overMs !== undefined && realClock.now() - overMs > SHORTENING_MS_MAX;
-  };
-  const explained = (found: Finding | undefined) =>
-    found && counterexampleOf(model, options, found, isTooLate);
   const unreached = [...(user?.unreached ?? [])];
-  const deadlock = await explained(
-    finding ? undefined : passes.results.find((each) => each.deadlock)?.deadlock,
-  );
-  const counterexample = await explained(finding);
+  const first = walks?.found ?? (finding && { ...finding, model });
+  const counterexample = first && (await counterexampleOf(first.model, options, first, isOver));
+  // Other random numbers might reach the goals, which a caveat says.
+  const found = counterexample ?? missedGoals(isWhole && !model.nodes.used.fixedDraws ? unreached : []);
   const within = (limits: Space): WorldBounds => withBounds(bounds, limits);
   return {
     ...progress(),
@@ -265,11 +299,11 @@ async function explore(model: ClusterModel | Violation, options: ExploreOptions)
       bySurprises,
       isWhole,
     })),
-    caveats: [...caveatsOf(model, passes, deadlock?.story), ...(counterexample?.story.notes ?? [])],
+    caveats: [...(walks?.found ? [] : caveatsOf(model, passes)), ...(counterexample?.story.notes ?? [])],
     nodeStates: model.nodes.size,
     nodeSteps: model.nodes.steps,
-    // Other random numbers might reach the goals, which a caveat says.
-    found: isWhole ? missedGoals(model.nodes.used.fixedDraws ? [] : unreached) : counterexample,
+    found,
+    undecided: found ? undefined : whyUndecided(model, passes, alternates),
     isConstrained: model.checks?.hasCutRuns ?? false,
   };
 }
@@ -284,8 +318,15 @@ async function counterexampleOf(
   model: ClusterModel,
   settings: ModelSettings,
   found: Finding,
-  isTooLate: () => boolean,
+  isOver: () => boolean,
 ): Promise<Explored['found']> {
+  // A mistyped address would otherwise be reported as a deadlock.
+  model.protocol.user?.checkRecipients();
+  let overMs: number | undefined;
+  const isTooLate = (): boolean => {
+    if (isOver()) overMs ??= realClock.now();
+    return overMs !== undefined && realClock.now() - overMs > SHORTENING_MS_MAX;
+  };
   const events = await shorten(model, eventsOf(found.trail), found.violation, isTooLate);
   const story = await replayModel(settings, events);
   if (story.violation === undefined)
@@ -358,12 +399,16 @@ function withBounds(defaults: WorldBounds, given: Partial<WorldBounds>): WorldBo
 async function withModel<Result>(
   settings: ModelSettings,
   isTraced: boolean,
-  use: (model: ClusterModel | Violation) => Promise<Result>,
+  use: (
+    model: ClusterModel | Violation,
+    createModel: () => Promise<ClusterModel>,
+  ) => Result | Promise<Result>,
 ): Promise<Result> {
   let tracked: Tracked = { messages: false, responses: false, time: false };
   for (;;) {
     try {
-      return await use(await clusterModelOf(settings, isTraced, tracked));
+      const createModel = clusterModelOf.bind(undefined, settings, isTraced, tracked);
+      return await use(await createModel().catch(violationOrThrow), createModel);
     } catch (error) {
       if (!(error instanceof UntrackedError)) throw error;
       tracked = { ...tracked, [error.part]: true };
@@ -371,12 +416,20 @@ async function withModel<Result>(
   }
 }
 
-/** Creates the world in which an exploration starts. Returns the violation if one occurs during setup. */
+function violationOrThrow(error: unknown): Violation {
+  if (error instanceof Violation) return error;
+  throw error;
+}
+
+/**
+ * Creates the world in which an exploration starts.
+ * @throws Violation if one occurs during setup.
+ */
 async function clusterModelOf(
   settings: ModelSettings,
   isTraced: boolean,
   tracked: Tracked,
-): Promise<ClusterModel | Violation> {
+): Promise<ClusterModel> {
   const { protocol, instruments = [], after = [] } = settings;
   const { nodes, operations } = boundsOf(settings);
   const description =
@@ -385,23 +438,19 @@ async function clusterModelOf(
       : 'definition' in protocol
         ? protocolModelOf(protocol.definition, nodes, instruments, tracked.time)
         : protocol;
-  try {
-    return await createClusterModel({
-      protocol: description,
-      nodes,
-      operations,
-      instruments,
-      after,
-      isTraced,
-      tracked,
-    });
-  } catch (error) {
-    if (error instanceof Violation) return error;
-    throw error;
-  }
+  return createClusterModel({
+    protocol: description,
+    nodes,
+    operations,
+    instruments,
+    after,
+    isTraced,
+    tracked,
+  });
 }
 
-function foundAtStart(violation: Violation, bounds: WorldBounds): Explored {
+/** Returns the result of an exploration in which no search has run. */
+function unsearched(bounds: WorldBounds): Explored {
   return {
     bounds,
     caveats: [],
@@ -419,7 +468,9 @@ function foundAtStart(violation: Violation, bounds: WorldBounds): Explored {
     neverFired: {},
     nodeStates: 0,
     nodeSteps: 0,
-    found: { story: { violation, lines: [] }, events: [] },
+    walks: undefined,
+    undecided: undefined,
+    found: undefined,
   };
 }
 

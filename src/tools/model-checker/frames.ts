@@ -6,6 +6,7 @@ import { Interned } from './interned.ts';
 export class Frames {
   readonly #frames = new Interned<Uint8Array>();
   readonly #envelopes: (readonly Envelope[])[] = [];
+  readonly #types: string[] = [];
 
   numberOf(frame: Uint8Array): number {
     const key = Buffer.from(frame.buffer, frame.byteOffset, frame.byteLength).toString('latin1');
@@ -19,6 +20,12 @@ export class Frames {
 
   bytesOf(number: number): Uint8Array {
     return this.#frames.at(number);
+  }
+
+  /** Returns the distinct types of the messages in a frame. */
+  typesOf(number: number): string {
+    this.#types[number] ??= [...new Set(this.envelopesOf(number).map(({ message }) => message.type))].join();
+    return this.#types[number];
   }
 
   envelopesOf(number: number): readonly Envelope[] {

@@ -3,6 +3,7 @@
  *
  * ```
  *  explore ─▶ Passes                   which searches run, and in which order
+ *               ├─────▶ Walks          random runs without bounds, in a World of their own
  *               │
  *             Search ─▶ Choices        the events that may come next
  *               ├─────▶ Variations     the other ways in which an event can unfold
@@ -21,6 +22,7 @@ export {
   type Explored,
   type ExploredPass,
   type ExploreOptions,
+  type ExploreProgress,
   exploreSmallWorld,
   type ModelSettings,
   replayModel,
@@ -29,4 +31,5 @@ export {
 export type { FairEvents } from './liveness/liveness-check.ts';
 export type { NamesByRole } from './nodes/coverage.ts';
 export type { Asked, ModelOperation, ProtocolModel } from './protocol-model.ts';
+export type { Walked } from './walks/walks.ts';
 export type { WorldEvent } from './world-events.ts';

@@ -66,6 +66,10 @@ export interface PossibleFaults {
   readonly keepsUnflushed: boolean;
   /** Whether a node may crash between two messages of a turn. */
   readonly stopsSending: boolean;
+  /** Whether a random walk may let a timer overtake a message. */
+  readonly delays: boolean;
+  /** Whether a node may pause while time passes for the others. */
+  readonly pauses: boolean;
 }
 
 /** Builds the program of a node. */
@@ -103,7 +107,9 @@ export interface UserProtocolModel {
   readonly hasEventually: boolean;
   /** Returns whether a state satisfies the protocol's `constraint`. Undefined if it has none. */
   readonly constraint: ((state: ClusterSource) => boolean) | undefined;
-  /** Whether a deadlock is a violation. */
+  /** Whether a model judges the responses. */
+  readonly hasModel: boolean;
+  /** Whether to look for deadlocks. */
   readonly deadlockFree: boolean;
   /** The names in `sometimes` that no state has satisfied so far. */
   readonly unreached: ReadonlySet<string>;
@@ -114,6 +120,8 @@ export interface UserProtocolModel {
    * @throws Violation if an invariant does not hold.
    */
   check(states: readonly ClusterSource[]): void;
+  /** @throws BadProtocolError if a role has sent a message to an address that does not exist. */
+  checkRecipients(): void;
   /** Returns the violation of `eventually` that it would be to return to this state forever, if any. */
   unmetIn(state: ClusterSource): Violation | undefined;
   /** Returns what may have misled the properties, in either direction. */

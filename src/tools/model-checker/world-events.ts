@@ -48,6 +48,27 @@ export interface CheckEvent {
   readonly kind: 'rest' | 'eventually';
 }
 
+/** A frame on a link arrives, by default the oldest. */
+export interface Delivery extends Link {
+  readonly kind: 'deliver';
+  /**
+   * Selects a frame by the types of its messages, and by how many newer frames on the link have the same types. Unlike
+   * an index, that seldom changes when a run is shortened.
+   */
+  readonly select?: { readonly types: string; readonly newer: number };
+  /** Whether the frame also stays on the link. */
+  readonly isCopy?: boolean;
+}
+
+/**
+ * Time advances until the next timer of one node, while the other nodes are paused. A paused node runs its overdue timers
+ * before anything else, so no clock is ever wrong.
+ */
+export interface Wake {
+  readonly kind: 'wake';
+  readonly node: number;
+}
+
 /** An event that the model checker can apply to a model. */
 export type WorldEvent = Variation & Cause;
 
@@ -58,8 +79,7 @@ type Cause =
   | { readonly kind: 'resume'; readonly node: number; readonly first?: number }
   /** A link loses its oldest frame. */
   | (Link & { readonly kind: 'lose' })
-  /** The oldest frame on a link arrives. */
-  | (Link & { readonly kind: 'deliver' })
+  | Delivery
   /** The link becomes delayed: its frames arrive after all other frames. */
   | (Link & { readonly kind: 'delay' })
   /** The link is no longer delayed. */
@@ -78,6 +98,7 @@ type Cause =
   | { readonly kind: 'idle'; readonly ms?: number }
   /** Time advances at a single node until a timer has an effect. */
   | { readonly kind: 'time'; readonly node: number }
+  | Wake
   /** A node crashes and restarts from its disks. */
   | { readonly kind: 'crash'; readonly node: number }
   | RequestEvent
@@ -88,7 +109,7 @@ type Cause =
 /** An event that occurs at a single node. */
 export type EventAtNode = Extract<
   WorldEvent,
-  { readonly kind: 'deliver' | 'release' | 'time' | 'crash' | 'resume' }
+  { readonly kind: 'deliver' | 'release' | 'time' | 'wake' | 'crash' | 'resume' }
 >;
 
 export function nodeOfEvent(event: EventAtNode): number {
@@ -114,7 +135,7 @@ export function isLate(late: Late, link: Link, nodes: number): boolean {
 }
 
 export function advancesTime({ kind }: WorldEvent): boolean {
-  return kind === 'pass' || kind === 'time' || kind === 'idle';
+  return kind === 'pass' || kind === 'time' || kind === 'idle' || kind === 'wake';
 }
 
 /** How long before the next timer an `idle` event ends. */

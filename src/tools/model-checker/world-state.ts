@@ -20,6 +20,8 @@ export interface WorldState extends Readonly<Counts> {
   /** The frames that have left their links and may arrive at any time, in ascending order. See {@link heldOf}. */
   readonly held: readonly number[];
   readonly late: Late;
+  /** For how long each node has been paused. Empty unless a `wake` event has occurred. */
+  readonly pausedMs: readonly number[];
   readonly clients: ClientHistory;
   /** Whether clients wait for time to advance before they start their next operation. */
   readonly isWaiting: boolean;
@@ -41,6 +43,7 @@ export function changed(
   const copy = {
     nodes: state.nodes,
     late: state.late,
+    pausedMs: state.pausedMs,
     clients: state.clients,
     isWaiting: state.isWaiting,
     claims: state.claims,

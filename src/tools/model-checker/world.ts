@@ -13,6 +13,7 @@ import type { FactSets } from './facts.ts';
 import type { Frames } from './frames.ts';
 import { HOUR_MS } from './liveness/fair-run.ts';
 import type { Coverage } from './nodes/coverage.ts';
+import { roundedMs } from './nodes/identity.ts';
 import type { NodeInput } from './nodes/node-events.ts';
 import type { NodeState, NodeStates, Step } from './nodes/node-states.ts';
 import type { ModelOperation, UserProtocolModel } from './protocol-model.ts';
@@ -22,6 +23,7 @@ import {
   advancesTime,
   bitOfLink,
   bitOfNode,
+  type Delivery,
   type EventAtNode,
   IDLE_MARGIN_MS,
   type Link,
@@ -74,8 +76,11 @@ export type Next = WorldState | Violation;
 
 /** Observes events and their results in order to build an explanation. */
 export interface WorldListener {
-  /** Called before an event is applied to this state. */
-  happens(state: WorldState, event: WorldEvent): void;
+  /**
+   * Called before an event is applied to this state.
+   * @param index For a delivery, the index of the frame on its link.
+   */
+  happens(state: WorldState, event: WorldEvent, index: number): void;
   /** Called after a node has taken a step from the state `before`. */
   steps(before: NodeState, step: Step, isViolation: boolean): void;
   /** Called before each part of a fair run that fails. */
@@ -114,6 +119,7 @@ export class World {
       links: names.flatMap(() => names.map(() => [])),
       held: [],
       late: 0,
+      pausedMs: [],
       past: 0,
       clients: this.clients.first,
       requests: operations.map(() => 0),
@@ -135,7 +141,13 @@ export class World {
     steps: EventSteps = new EventSteps(this.#options.nodes, event),
   ): Next | undefined | Promise<Next | undefined> {
     if (!this.#isPossible(state, event)) return undefined;
-    this.listener?.happens(state, event);
+    const receiver = state.pausedMs.length === 0 ? undefined : receiverOf(event);
+    if (receiver !== undefined) {
+      steps.pausedMs = state.pausedMs[receiver]!;
+      if (steps.pausedMs > 0 && steps.pausedMs >= roundedMs(state.nodes[receiver]!.nextTimerMs))
+        return this.#afterWaking(state, receiver, event, steps);
+    }
+    this.listener?.happens(state, event, event.kind === 'deliver' ? this.#indexOf(state, event) : 0);
     const { length } = state.nodes;
     switch (event.kind) {
       case 'delay':
@@ -149,7 +161,7 @@ export class World {
       case 'cut':
         return this.#afterLoss(state, state.links.with(event.from * length + event.to, []));
       case 'lose':
-        return this.#afterLoss(state, this.#withoutOldest(state, event));
+        return this.#afterLoss(state, this.#without(state, event, 0));
       case 'cutOff': {
         const isOfNode = (link: number) =>
           Math.floor(link / length) === event.node || link % length === event.node;
@@ -182,11 +194,32 @@ export class World {
     }
   }
 
+  async #afterWaking(
+    state: WorldState,
+    node: number,
+    event: WorldEvent,
+    steps: EventSteps,
+  ): Promise<Next | undefined> {
+    const woken = await this.after(state, { kind: 'wake', node, seed: event.seed });
+    return woken === undefined || woken instanceof Violation ? woken : this.after(woken, event, steps);
+  }
+
+  /** Returns the index of a delivery's frame on its link, or -1. */
+  #indexOf({ links }: WorldState, { from, to, select }: Delivery): number {
+    const link = links[this.#linkOf(from, to)]!;
+    if (select === undefined) return link.length > 0 ? 0 : -1;
+    let newer = 0;
+    return link.findLastIndex(
+      (frame) => this.#options.frames.typesOf(frame) === select.types && newer++ === select.newer,
+    );
+  }
+
   /** An event may be impossible in a shortened run, or in a saved run of a protocol that has changed. */
   #isPossible(state: WorldState, event: WorldEvent): boolean {
     const { links, held, clients, nodes } = state;
     const { assumes } = this.#options;
-    if (assumes?.timelyMessages && advancesTime(event)) return event.kind !== 'time' && isQuiet(state);
+    if (assumes?.timelyMessages && advancesTime(event))
+      return (event.kind === 'pass' || event.kind === 'idle') && isQuiet(state);
     if (event.kind === 'resume') {
       const { phase, pending } = nodes[event.node]!;
       return phase === 'down' && assumes?.crashStop !== undefined ? false : (event.first ?? 0) < pending;
@@ -196,7 +229,9 @@ export class World {
       return requestsOf(state).some(
         ({ operation, to }) => operation === event.operation && to === event.node,
       );
-    if (event.kind === 'deliver' || event.kind === 'hold' || event.kind === 'lose')
+    if (event.kind === 'wake') return Number.isFinite(nodes[event.node]!.nextTimerMs);
+    if (event.kind === 'deliver') return this.#indexOf(state, event) >= 0;
+    if (event.kind === 'hold' || event.kind === 'lose')
       return links[this.#linkOf(event.from, event.to)]!.length > 0;
     if (event.kind === 'release')
       return event.index < held.length && heldOf(held[event.index]!).to === event.node;
@@ -302,6 +337,9 @@ export class World {
     const isWaiting = state.isWaiting || (clients !== state.clients && clients.isRefused);
     const after = changed(state);
     after.nodes = state.nodes.with(node, next);
+    // The pause still counts for the timers that have been running since before it.
+    const endsPause = step.elapsedMs > 0 || step.hasNewTimer || step.hasCrashed;
+    if (state.pausedMs.length > 0 && endsPause) after.pausedMs = state.pausedMs.with(node, 0);
     after.links = links;
     after.claims = set;
     after.facts = known;
@@ -475,29 +513,59 @@ export class World {
 
   /** Returns the state with the delivered frame removed, or with the timer counted. */
   #before(state: WorldState, event: EventAtNode): WorldState {
-    if (event.kind === 'deliver') return changed(state, { links: this.#withoutOldest(state, event) });
+    if (event.kind === 'deliver') {
+      const index = this.#indexOf(state, event);
+      if (event.isCopy) return changed(state, { reorders: state.reorders + 1 });
+      return changed(state, {
+        links: this.#without(state, event, index),
+        reorders: state.reorders + Math.sign(index),
+      });
+    }
+    if (event.kind === 'wake') {
+      const { nodes, pausedMs } = state;
+      const passedMs = Math.max(0, nodes[event.node]!.nextTimerMs - (pausedMs[event.node] ?? 0));
+      return changed(state, {
+        pausedMs: nodes.map((_, node) => roundedMs((pausedMs[node] ?? 0) + passedMs)),
+      });
+    }
     if (event.kind === 'release') return changed(state, { held: state.held.toSpliced(event.index, 1) });
     return event.kind === 'time' ? changed(state, { timers: state.timers + 1 }) : state;
   }
 
-  #inputOf({ links, held }: WorldState, event: Exclude<EventAtNode, { kind: 'crash' }>): NodeInput {
+  #inputOf(state: WorldState, event: Exclude<EventAtNode, { kind: 'crash' }>): NodeInput {
+    const { links, held, nodes, pausedMs } = state;
+    if (event.kind === 'wake') {
+      const { nextTimerMs, lastTimerMs } = nodes[event.node]!;
+      const ms = Math.max(nextTimerMs, pausedMs[event.node] ?? 0);
+      // If the roles never read the clock, any longer pause has the same result.
+      return { kind: 'pass', ms: this.#options.user?.readsTime === false ? Math.min(ms, lastTimerMs) : ms };
+    }
     if (event.kind === 'time') return { kind: 'time' };
     if (event.kind === 'resume') return { kind: 'resume', first: event.first };
     const { frame, from } =
       event.kind === 'release'
         ? heldOf(held[event.index]!)
-        : { frame: links[this.#linkOf(event.from, event.to)]![0]!, from: event.from };
+        : {
+            frame: links[this.#linkOf(event.from, event.to)]![this.#indexOf(state, event)]!,
+            from: event.from,
+          };
     return { kind: 'frame', frame, from: this.#options.names[from] ?? CLIENTS };
   }
 
-  #withoutOldest({ links }: WorldState, { from, to }: Link): WorldState['links'] {
+  #without({ links }: WorldState, { from, to }: Link, index: number): WorldState['links'] {
     const link = this.#linkOf(from, to);
-    return links.with(link, links[link]!.slice(1));
+    return links.with(link, links[link]!.toSpliced(index, 1));
   }
 
   #linkOf(from: number, to: number): number {
     return from * this.#options.names.length + to;
   }
+}
+
+/** Returns the node that receives a frame in this event, if any. */
+function receiverOf(event: WorldEvent): number | undefined {
+  if (event.kind === 'deliver') return event.to;
+  return event.kind === 'ask' || event.kind === 'retry' ? event.node : undefined;
 }
 
 /** Reduces the stack trace in the message of a role's error to the location in the user's code. */

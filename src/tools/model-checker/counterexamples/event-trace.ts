@@ -104,14 +104,15 @@ class Tracer implements WorldListener {
         length === 0 ? '. Nothing more can happen' : `. The events after ${this.#atMs} ms repeat forever`;
   }
 
-  happens(state: WorldState, event: WorldEvent): void {
+  happens(state: WorldState, event: WorldEvent, index: number): void {
     this.#event = event;
     const queued = queuedIn(state).filter(({ from, to }) =>
       'from' in event
         ? from === event.from && to === event.to
         : 'node' in event && [from, to].includes(event.node),
     );
-    if (event.kind === 'deliver') this.#arrive(queued[0]!);
+    if (event.kind === 'deliver' && event.isCopy) this.#frame({ event: 'send' }, queued[index]!);
+    if (event.kind === 'deliver') this.#arrive(queued[index]!);
     else if (event.kind === 'release') this.#arrive(heldOf(state.held[event.index]!));
     else if (event.kind === 'hold' && event.isCopy) this.#frame({ event: 'send' }, queued[0]!);
     else if (event.kind === 'cut' || event.kind === 'cutOff')

@@ -127,7 +127,7 @@ class ActionRecorder implements WorldListener {
     this.#overtaken = this.#delayed.filter((message) => !named.includes(message));
   }
 
-  happens(state: WorldState, event: WorldEvent): void {
+  happens(state: WorldState, event: WorldEvent, index: number): void {
     const { links, held } = state;
     if (this.#model.protocol.user !== undefined && this.parts.path === undefined)
       this.#noteOvertaken(state, event);
@@ -138,9 +138,10 @@ class ActionRecorder implements WorldListener {
     const { names } = this.#model;
     if (event.kind === 'deliver') {
       const link = this.#linkOf(event.from, event.to);
-      this.#frames = links[link]!.slice(0, 1);
+      this.#frames = [links[link]![index]!];
       this.#from = names[event.from];
-      this.#sender = this.#senders[link]!.shift();
+      this.#sender = this.#senders[link]![index];
+      if (!event.isCopy) this.#senders[link]!.splice(index, 1);
     } else if (event.kind === 'hold') {
       const link = this.#linkOf(event.from, event.to);
       this.#heldSenders.set(links[link]![0]!, this.#senders[link]![0]);

@@ -15,9 +15,6 @@ export interface Goal {
   failureIn(state: WorldState): Violation | undefined;
 }
 
-/** A client waits forever in a run without faults, although it repeats its request. */
-export class Deadlock extends Violation {}
-
 /** Every request to a running node has a response. */
 export function allAnswered(clients: ClientHistories): Goal {
   return {
@@ -29,7 +26,7 @@ export function allAnswered(clients: ClientHistories): Goal {
         ({ operation, to }) => `${clients.operationAt(operation).name} at node ${to}`,
       );
       if (names.length === 0) return undefined;
-      return new Deadlock(
+      return new Violation(
         'deadlock',
         `without any fault, no response will ever come to ${names.join(' and ')}`,
       );

@@ -84,7 +84,10 @@ export class LivenessCheck {
   }
 
   /** Returns the fair run from this state if it misses the goal. */
-  async check(state: WorldState, breaks: Breaks | undefined): Promise<FailedRun | undefined> {
+  async check(
+    state: WorldState,
+    { breaks, allowsRetries }: { readonly breaks: Breaks | undefined; readonly allowsRetries: boolean },
+  ): Promise<FailedRun | undefined> {
     this.#breaks = breaks;
     const mayBeDeadEnd = (): boolean => isQuiet(state) && !Number.isFinite(nextTimerMsOf(state));
     if (this.#hasStopped && !mayBeDeadEnd()) return undefined;
@@ -93,8 +96,9 @@ export class LivenessCheck {
     const run = this.#runFrom(start, this.#options.user !== undefined);
     const ending = await this.#follow(run, this.#goal, this.#passed);
     if (ending.kind === 'failed') {
-      if (ending.isFlood || !(await this.#isCausedByRepetitions([start, run.position], ending)))
-        return ending;
+      // However often clients repeat their requests, no role may throw, and no response may be wrong.
+      const isCertain = ending.isFlood || (allowsRetries && ending.loop === undefined);
+      if (isCertain || !(await this.#isCausedByRepetitions([start, run.position], ending))) return ending;
       this.#suspects.repeated.add(ending.violation.invariant);
       this.#passed.add(start.key);
       return undefined;

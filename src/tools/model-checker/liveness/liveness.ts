@@ -5,7 +5,7 @@ import type { LivenessChecks, World, WorldListener } from '../world.ts';
 import type { CheckEvent } from '../world-events.ts';
 import type { WorldState } from '../world-state.ts';
 import type { Goal } from './goals.ts';
-import { allAnswered, allSettled, Deadlock, mayDeadlock } from './goals.ts';
+import { allAnswered, allSettled, mayDeadlock } from './goals.ts';
 import type { FairEvents, LivenessOptions } from './liveness-check.ts';
 import { LivenessCheck } from './liveness-check.ts';
 
@@ -13,10 +13,11 @@ import { LivenessCheck } from './liveness-check.ts';
 export class Liveness implements LivenessChecks {
   /** Set while a search runs, so that its time limit also interrupts a fair run. */
   breaks: Breaks | undefined;
+  /** False if the bounds say that clients never repeat a request. */
+  allowsRetries = true;
   readonly #world: World;
   readonly #user: UserProtocolModel | undefined;
   readonly #checks: Readonly<Record<CheckEvent['kind'], LivenessCheck | undefined>>;
-  #beyondBounds: Violation | undefined;
 
   constructor(options: Omit<LivenessOptions, 'user'>, { user, settle }: ProtocolModel) {
     const { world, checks } = options;
@@ -37,25 +38,15 @@ export class Liveness implements LivenessChecks {
     const seeksDeadlock = kind === 'rest' && this.#user !== undefined;
     // A shortened run may lack the operation that a client waits for.
     if (seeksDeadlock && !mayDeadlock(state, this.#world.clients)) return undefined;
-    const run = await this.#checks[kind]?.check(state, this.breaks);
+    const run = await this.#checks[kind]?.check(state, this);
     if (run === undefined) return undefined;
-    if (seeksDeadlock && !this.#user.deadlockFree && !(run.violation instanceof Deadlock) && !run.isFlood) {
-      // The protocol has asked for no run beyond the bounds, within which it may be correct.
-      this.#beyondBounds ??= run.violation;
-      return undefined;
-    }
     if (listener !== undefined) await this.#narrate(state, run, listener);
     return run.violation;
   }
 
   /** What the checks could not decide. */
   get notes(): string[] {
-    const notes = Object.values(this.#checks).flatMap((check) => check?.notes ?? []);
-    if (this.#beyondBounds === undefined) return notes;
-    return [
-      ...notes,
-      `beyond the bounds, a run without faults violates "${this.#beyondBounds.invariant}". To see that run, set deadlockFree`,
-    ];
+    return Object.values(this.#checks).flatMap((check) => check?.notes ?? []);
   }
 
   async #narrate(start: WorldState, run: FairEvents, listener: WorldListener): Promise<void> {

@@ -21,6 +21,8 @@ export type NamesByRole = Readonly<Record<string, readonly string[]>>;
 export class Coverage {
   /** The indexes of the operations that have had a response. */
   readonly answered = new Set<number>();
+  /** Whether any operation has succeeded. */
+  hasSuccess = false;
   readonly #parts = new Map<string, RolePart>();
   readonly #declared = new Map<string, AnyStateMachine>();
 
@@ -67,6 +69,7 @@ export class Coverage {
   noteResponses({ operations }: ClientHistory): void {
     for (const [index, { kind }] of operations.entries())
       if (kind !== 'ahead' && kind !== 'asked') this.answered.add(index);
+    this.hasSuccess ||= operations.some(({ kind }) => kind === 'answered');
   }
 
   /** Whether some delay has started, but has never fired. */

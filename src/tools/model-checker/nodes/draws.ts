@@ -1,4 +1,6 @@
 import { type Random, seededRandom } from '../../../../actors/core/world.ts';
+import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
+import type { NodeVariation } from './node-events.ts';
 
 /** A draw for which the search tries every result. */
 export interface Draw {
@@ -33,9 +35,14 @@ export class Draws {
   /** The number of ids drawn since the start, which is part of the node's state. */
   ids = 0;
   #offsets: readonly number[] = [];
+  readonly #node: number;
+  #seed: number | undefined;
+  /** Created by the first draw of an event that has a seed. */
+  #seeded: Random | undefined;
   #turn: { count: number; branched: number; varying?: Random } = { count: 0, branched: 0 };
 
   constructor(node: number, nodes: number, starts: number, hasIds: boolean) {
+    this.#node = node;
     const constant = starts * nodes + node;
     this.random = {
       next: () => this.#fixed()?.next() ?? node / nodes,
@@ -46,9 +53,10 @@ export class Draws {
     };
   }
 
-  /** @param offsets See `Variation.draws`. */
-  beginEvent(offsets: readonly number[] = []): void {
-    this.#offsets = offsets;
+  beginEvent({ draws = [], seed }: Pick<NodeVariation, 'draws' | 'seed'> = {}): void {
+    this.#offsets = draws;
+    this.#seed = seed;
+    this.#seeded = undefined;
     this.branching = [];
     this.hasFixed = false;
   }
@@ -70,6 +78,12 @@ export class Draws {
     if (size > BRANCHING.sizeMax || this.#turn.branched === BRANCHING.perTurnMax)
       return this.#fixed()?.integer(min, max) ?? min + constant;
     this.#turn.branched += 1;
+    if (this.#seed !== undefined) {
+      const value = this.#fixed()!.integer(min, max);
+      // A report shows the value, but no search tries others.
+      this.branching.push({ size: 1, value });
+      return value;
+    }
     const value = min + ((constant + (this.#offsets[this.branching.length] ?? 0)) % size);
     this.branching.push({ size, value });
     return value;
@@ -78,6 +92,10 @@ export class Draws {
   /** Counts a draw that does not branch. Returns the source to use instead of the constant, if any. */
   #fixed(): Random | undefined {
     this.hasFixed = true;
+    if (this.#seed !== undefined) {
+      this.#seeded ??= derivedRandom(this.#seed, 'draws', this.#node);
+      return this.#seeded;
+    }
     if (++this.#turn.count > CONSTANTS_PER_TURN_MAX) this.#turn.varying ??= seededRandom(1);
     return this.#turn.varying;
   }

@@ -25,6 +25,8 @@ export type CrashPoint = ({ readonly task: number } | { readonly type: string; r
 export interface NodeVariation {
   /** For each draw that branches, the distance of its result from the default. Missing ones are 0. */
   readonly draws?: readonly number[] | undefined;
+  /** Seeds all draws other than ids, which then ignore `draws`. */
+  readonly seed?: number | undefined;
   /** How far the node's clock advances before the first task. */
   readonly lateMs?: number | undefined;
   /** The index of the task before which the node pauses, so that other events come first. */
@@ -42,7 +44,7 @@ export type NodeEvent = NodeInput & NodeVariation;
 export type TaskKind = 'input' | 'turn' | 'flush';
 
 export function keyOf(event: NodeEvent): string {
-  if ((event.draws ?? event.lateMs ?? event.pausesAt ?? event.crashesAt) !== undefined)
+  if ((event.draws ?? event.seed ?? event.lateMs ?? event.pausesAt ?? event.crashesAt) !== undefined)
     return JSON.stringify(event);
   if (event.kind === 'frame') return `${event.frame} ${event.from}`;
   if (event.kind === 'pass') return `${event.ms} ms`;

@@ -158,11 +158,11 @@ export class NodeRun implements World {
   }
 
   #begin(event: NodeEvent): void {
-    const { draws, crashesAt } = event;
+    const { crashesAt } = event;
     this.#event = event;
     this.#timers = this.state.timers;
     this.tasks = [];
-    this.draws.beginEvent(draws);
+    this.draws.beginEvent(event);
     if (crashesAt && 'type' in crashesAt)
       this.#node.killAfter(crashesAt.sends, [crashesAt.type], () => this.#crash());
   }
@@ -207,6 +207,11 @@ export class NodeRun implements World {
     const older = timers.filter((timer) => this.#timers.includes(timer));
     const ms = roundedMs(firstDueMs(older) - this.#nowMs - MARGIN_MS);
     return older.length < timers.length && Number.isFinite(ms) ? ms : 0;
+  }
+
+  /** Whether the last event has started a timer that is still running. */
+  get hasNewTimer(): boolean {
+    return this.state.timers.some((timer) => !this.#timers.includes(timer));
   }
 
   /** The time until the node's next timer. */
@@ -326,8 +331,12 @@ export class NodeRun implements World {
    * sent first.
    */
   #settle(): void {
-    const { lateMs = 0, pausesAt, crashesAt } = this.#event;
-    this.#nowMs += lateMs;
+    this.#nowMs += this.#event.lateMs ?? 0;
+    this.#runWatched(() => this.#runTasks());
+  }
+
+  #runTasks(): void {
+    const { pausesAt, crashesAt } = this.#event;
     for (let runs = 0; runs < RUNS_MAX; runs++) {
       if (this.phase === 'down') return;
       this.phase = this.#nextPhase();
@@ -349,7 +358,7 @@ export class NodeRun implements World {
     const [task] = index < length ? this.#turns.splice(index, 1) : this.#flushes.splice(index - length, 1);
     this.tasks.push(kind);
     this.draws.beginTurn();
-    this.#runWatched(task!);
+    task!();
   }
 
   #runWatched(code: () => void): void {

@@ -1,10 +1,11 @@
-import type { Envelope } from '../../../../actors/core/address.ts';
+import { type Envelope, roleOf } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
 import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
 import type { ActorSelection, ActorView } from '../../../../actors/core/inspection/views.ts';
 import { viewOfRecords } from '../../../../actors/storage/memory-journal.ts';
 import { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
+import { type Summary, summaryOf } from '../../simulation/search/number-order.ts';
 import { BadProtocolError } from '../../simulation/user-protocol/mistakes.ts';
 import type { Claim, ClaimCollector } from '../claims.ts';
 import type { FactSets } from '../facts.ts';
@@ -42,6 +43,8 @@ export interface Step extends Output {
   readonly hasFixedDraws?: boolean;
   /** See {@link NodeRun.slackMs}. */
   readonly slackMs: number;
+  /** Whether the step has started a timer that is still running. */
+  readonly hasNewTimer: boolean;
   /** See {@link Coverage.listenerFor}. */
   readonly reached: readonly RolePart[];
   readonly hasCrashed: boolean;
@@ -71,6 +74,9 @@ export interface NodeState {
   readonly pending: number;
   /** The time until the node's next timer. */
   readonly nextTimerMs: number;
+  /** The time until its last timer, or 0. */
+  readonly lastTimerMs: number;
+  readonly summary: Summary;
   /** Whether clients treat the node as a leader. */
   readonly isLeading: boolean;
   /** See {@link ProtocolModel.view}. A node that is down has the view that a restart would give it. */
@@ -109,12 +115,17 @@ const EMPTY_STEP: Omit<Step, 'next'> = {
   tasks: [],
   draws: [],
   slackMs: 0,
+  hasNewTimer: false,
   reached: [],
   elapsedMs: 0,
   hasCrashed: false,
   isActive: false,
   failure: undefined,
 };
+
+function hasDraws({ draws, hasFixedDraws }: Step): boolean {
+  return draws.length > 0 || hasFixedDraws === true;
+}
 
 const SHIFT_MS = 3_600_000;
 
@@ -168,11 +179,15 @@ export class NodeStates {
    * Returns the result of an event, as a promise if it is not memoized yet. The result is undefined if the
    * event is impossible or has no effect.
    */
-  step(state: NodeState, event: NodeEvent): Step | undefined | Promise<Step | undefined> {
-    const key = keyOf(event);
+  step(state: NodeState, event: NodeEvent, seed?: number): Step | undefined | Promise<Step | undefined> {
+    const unseededKey = keyOf(event);
+    // A step without draws is the same for every seed.
+    const unseeded = state.steps.get(unseededKey);
+    if (unseeded !== undefined && (seed === undefined || !hasDraws(unseeded))) return unseeded;
+    const key = seed === undefined ? unseededKey : `${unseededKey} seed ${seed}`;
     if (state.steps.has(key)) return state.steps.get(key);
-    return this.#compute(state, event).then((step) => {
-      state.steps.set(key, step);
+    return this.#compute(state, seed === undefined ? event : { ...event, seed }).then((step) => {
+      state.steps.set(step === undefined || hasDraws(step) ? key : unseededKey, step);
       return step;
     });
   }
@@ -209,6 +224,8 @@ export class NodeStates {
       phase: 'down',
       pending: 1,
       nextTimerMs: Number.POSITIVE_INFINITY,
+      lastTimerMs: 0,
+      summary: summaryOf(new Map()),
       isLeading: false,
       view: undefined,
       waitingMessages: [],
@@ -239,12 +256,13 @@ export class NodeStates {
     if (!isActive && event.kind === 'time') return undefined;
     // The node has not come to the point at which it was to be interrupted.
     if (run.phase === 'idle' && (event.crashesAt ?? event.pausesAt) !== undefined) return undefined;
-    this.used.fixedDraws ||= run.draws.hasFixed;
+    this.used.fixedDraws ||= run.draws.hasFixed && event.seed === undefined;
     this.used.timersMax = Math.max(this.used.timersMax, run.state.timers.length);
     const taken = this.#take(run);
     const next = hasCrashed ? await this.#down(run.name, run.image) : this.#stateOf(run, { before, event });
-    // Otherwise, each ignored message of a long run would cause a replay of that run.
-    if (next === before && run.failure === undefined) this.#keep(next, run);
+    // Otherwise, each known state that a long run passes would cause a replay.
+    const mayContinue = next === before || event.seed !== undefined;
+    if (mayContinue && !hasCrashed && run.failure === undefined) this.#keep(next, run);
     return {
       sent: taken.sent,
       answers: taken.answers,
@@ -262,6 +280,7 @@ export class NodeStates {
       hasFixedDraws: run.draws.hasFixed,
       // The timers of the built-in protocols are aligned to a beat.
       slackMs: protocol.user === undefined ? 0 : run.slackMs,
+      hasNewTimer: run.hasNewTimer,
       elapsedMs: run.nowMs - nowMs,
       failure: run.failure ?? next.broken,
     };
@@ -335,6 +354,7 @@ export class NodeStates {
     const { identity, image, copy } = this.#identify(run, origin);
     const create = (number: number): NodeState => {
       const { name: node, phase, pending, nextTimerMs } = run;
+      const { actors, timers } = run.state;
       const state = {
         number,
         node,
@@ -342,6 +362,8 @@ export class NodeStates {
         phase,
         pending,
         nextTimerMs,
+        lastTimerMs: Math.max(0, ...timers.map(({ dueMs }) => dueMs - run.nowMs)),
+        summary: summaryOf(new Map(actors.map(({ address, snapshot }) => [roleOf(address), snapshot]))),
         isLeading: this.#options.protocol.isLeading(run.state),
         ...(copy === undefined && phase === 'idle' ? this.#viewOf(run) : { view: copy, broken: undefined }),
         waitingMessages: this.#options.tracksMessages ? run.waitingMessages : [],

@@ -76,10 +76,10 @@ export class Choices {
   }
 
   /** Returns the liveness checks of a user's protocol that apply to a state. */
-  checks(state: WorldState, seeksDeadlock: boolean): CheckEvent[] {
+  checks(state: WorldState): CheckEvent[] {
     const { user } = this.#protocol;
     const checks: CheckEvent[] = [];
-    if (seeksDeadlock && user?.hasAllOperations && mayDeadlock(state, this.#clients))
+    if (user?.deadlockFree && user.hasAllOperations && mayDeadlock(state, this.#clients))
       checks.push({ kind: 'rest' });
     if (user?.hasEventually && !hasSlowResponse(state)) checks.push({ kind: 'eventually' });
     return checks;

@@ -54,6 +54,7 @@ export class PackedStates {
     return {
       nodes: states,
       late,
+      pausedMs: EMPTY,
       clients: this.#clients.at(clients >>> 1),
       isWaiting: clients % 2 === 1,
       claims: this.#read(),

@@ -1,6 +1,6 @@
-import { getHeapStatistics } from 'node:v8';
-import { Breaks, Interrupted } from '../breaks.ts';
+import { type Breaks, withBreaks } from '../breaks.ts';
 import type { ClusterModel } from '../cluster-model.ts';
+import type { Walks } from '../walks/walks.ts';
 import type { Bounds, Space } from './bounds.ts';
 import { Search, type SearchOptions, type SearchResult } from './search.ts';
 
@@ -12,22 +12,33 @@ const FIRST_PASS_STATES_MAX = 100_000;
 export const LONG_PASS = { timers: 32, statesMax: 100_000 } as const;
 /** If the basic runs may never end, the long pass starts when they have this many states. */
 const STATES_BEFORE_LONG_PASS = 10_000;
-/** The states of nodes vary too much in size for `statesMax` alone to protect the heap. */
-const HEAP_SHARE_MAX = 0.85;
+/** A pass in any order gets only one of this many turns while it reaches no new state of a node, or keeps timers from firing. */
+const STALE_TURNS = 6;
+/** The work of the passes before the first walk. If they find a bug, they show a run with the fewest faults. */
+const HEAD_START = 100_000;
 const BASIC = { isBasic: true, batches: 0, overlaps: 0, retries: 0 } as const;
 
 interface PassesOptions extends SearchOptions {
-  /** Whether searches in any order, with rising bounds, run beside those that count surprises. */
-  readonly alternates: boolean;
+  /** If set, these walks get half of the work, and searches in any order run beside those that count surprises. */
+  readonly walks: Walks | undefined;
   /** Whether a pass may exceed the bound on timers. */
   readonly mayAddTimers: boolean;
+}
+
+interface Pass {
+  readonly track: Track;
+  readonly results: SearchResult[];
+  readonly search: Search;
+  readonly statesMax: number;
+  /** The number of its next turns that it leaves to the others. */
+  skips: number;
 }
 
 /** Runs the passes of one exploration. Tracks take turns by the work that they have done, so the outcome does not depend on time. */
 export class Passes {
   /** The results of each track so far, including that of its running pass. */
   readonly #results: SearchResult[][] = [];
-  readonly #running = new Set<{ track: Track; results: SearchResult[]; search: Search; statesMax: number }>();
+  readonly #running = new Set<Pass>();
   readonly #model: ClusterModel;
   readonly #options: PassesOptions;
   readonly #all: Space;
@@ -46,8 +57,7 @@ export class Passes {
       bounds.surprises === Number.POSITIVE_INFINITY
         ? [this.#basicFirst(), only(all)]
         : [this.#basicFirst(all)];
-    for (const track of options.alternates ? [...tracks, ...laddersWithin(all)] : tracks)
-      this.#addTrack(track);
+    for (const track of options.walks ? [...tracks, ...laddersWithin(all)] : tracks) this.#addTrack(track);
   }
 
   get results(): readonly SearchResult[] {
@@ -86,39 +96,56 @@ export class Passes {
   }
 
   /**
-   * Runs until a pass has found a violation, all tracks have ended, or `isOver` returns true.
+   * Runs until a pass or a walk has found a violation, all have ended, or `isOver` returns true.
    * @param statesMax Beyond this many states in all running passes, the largest one is abandoned.
    */
   async run(statesMax: number, isOver: () => boolean): Promise<void> {
-    const breaks = new Breaks(() => isOver() || isHeapFull());
-    this.#model.liveness.breaks = breaks;
-    try {
-      await this.#takeTurns(statesMax, breaks);
-    } catch (error) {
-      if (!(error instanceof Interrupted)) throw error;
-    } finally {
-      this.#model.liveness.breaks = undefined;
-    }
+    const { liveness } = this.#model;
+    liveness.allowsRetries = this.#all.retries > 0;
+    await withBreaks(isOver, (breaks) => {
+      liveness.breaks = breaks;
+      return this.#takeTurns(statesMax, breaks);
+    });
+    liveness.breaks = undefined;
   }
 
   async #takeTurns(statesMax: number, breaks: Breaks): Promise<void> {
+    const { walks } = this.#options;
+    let work = 0;
     // Each pass is added again after its turn.
     for (const pass of this.#running) {
-      const { track, results, search } = pass;
-      const hasEnded = await search.advance();
-      if (search.result.found !== undefined) return;
-      const sizes = Array.from(this.#running, (each) => each.search.result.states);
-      const { states } = search.result;
-      const isCrowded = sizes.reduce((sum, size) => sum + size) > statesMax && states === Math.max(...sizes);
       this.#running.delete(pass);
-      if (hasEnded || isCrowded || states > pass.statesMax) this.#startNext(track, results);
-      else this.#running.add(pass);
+      if (pass.skips > 0) {
+        pass.skips -= 1;
+        this.#running.add(pass);
+        continue;
+      }
+      await this.#takeTurn(pass, statesMax);
+      if (pass.search.result.found !== undefined) return;
       if (this.#needsLongPass()) {
         this.#long = { ...this.#basic, ...LONG_PASS };
         this.#addTrack(only(this.#long));
       }
       if (breaks.isDue) await breaks.take();
+      work += pass.search.workPerTurn;
+      await walks?.run(breaks, work - HEAD_START);
+      if (walks?.found !== undefined) return;
     }
+    await walks?.run(breaks);
+  }
+
+  async #takeTurn(pass: Pass, statesMax: number): Promise<void> {
+    const { track, results, search } = pass;
+    const { size: nodeStates } = this.#model.nodes;
+    const hasEnded = await search.advance();
+    const { states, space, leftOut, found } = search.result;
+    if (found !== undefined) return;
+    const sizes = [states, ...Array.from(this.#running, (each) => each.search.result.states)];
+    const isCrowded = sizes.reduce((sum, size) => sum + size) > statesMax && states === Math.max(...sizes);
+    const isStale = this.#model.nodes.size === nodeStates || (space.timers === 0 && leftOut.timers > 0);
+    if (isStale && space.surprises === undefined) pass.skips = STALE_TURNS - 1;
+    if (hasEnded || isCrowded || states > pass.statesMax) this.#startNext(track, results);
+    else this.#running.add(pass);
   }
 
   #needsLongPass(): boolean {
@@ -142,7 +169,13 @@ export class Passes {
     if (!space) return;
     const search = new Search(this.#model, space, this.#options);
     results.push(search.result);
-    this.#running.add({ track, results, search, statesMax: space.statesMax ?? Number.POSITIVE_INFINITY });
+    this.#running.add({
+      track,
+      results,
+      search,
+      statesMax: space.statesMax ?? Number.POSITIVE_INFINITY,
+      skips: 0,
+    });
   }
 
   *#basicFirst(all?: Space): Track {
@@ -174,9 +207,4 @@ function* ladder(space: Space): Track {
     const { leftOut } = yield { ...space, timers };
     if (leftOut.timers === 0) return;
   }
-}
-
-function isHeapFull(): boolean {
-  const { used_heap_size: usedBytes, heap_size_limit: bytesMax } = getHeapStatistics();
-  return usedBytes > HEAP_SHARE_MAX * bytesMax;
 }

@@ -3,7 +3,6 @@ import { BadProtocolError } from '../../simulation/user-protocol/mistakes.ts';
 import { Violation } from '../../simulation/violation.ts';
 import type { ClusterModel } from '../cluster-model.ts';
 import { EventSteps } from '../event-steps.ts';
-import { Deadlock } from '../liveness/goals.ts';
 import type { PossibleFaults } from '../protocol-model.ts';
 import { type EventAtNode, nodeOfEvent, type WorldEvent } from '../world-events.ts';
 import type { WorldState } from '../world-state.ts';
@@ -76,12 +75,10 @@ export interface SearchResult extends SearchProgress {
   /** Whether all states within the bounds were explored. */
   isWhole: boolean;
   found?: Finding;
-  /** The first deadlock, if that is no violation. */
-  deadlock?: Finding;
 }
 
 /** The work of one call to `advance`, in events. Basic runs get more, because they show most bugs. Running a node costs about as much as `perNodeStep` events. */
-const WORK = { basic: 2000, other: 700, perNodeStep: 100 };
+export const WORK = { basic: 2000, other: 700, perNodeStep: 100 };
 
 /**
  * Explores every state once, in order of fewest surprises and then fewest events, so that the first violation
@@ -126,8 +123,12 @@ export class Search {
 
   /** Continues the search for a fixed amount of work. Returns whether it has ended. */
   async advance(): Promise<boolean> {
-    this.#workMax = this.#work + (this.result.space.isBasic ? WORK.basic : WORK.other);
+    this.#workMax = this.#work + this.workPerTurn;
     return (await this.#slices.next()).done === true;
+  }
+
+  get workPerTurn(): number {
+    return this.result.space.isBasic ? WORK.basic : WORK.other;
   }
 
   get #work(): number {
@@ -209,7 +210,7 @@ export class Search {
     if (reached === undefined || reached === state) return;
     const trail: Trail = { before: visit.trail, event, depth: (visit.trail?.depth ?? 0) + 1 };
     if (reached instanceof Violation) {
-      this.#noteFinding({ violation: reached, trail });
+      this.result.found = { violation: reached, trail };
       return;
     }
     // An event and its variation may both count toward one bound.
@@ -230,15 +231,9 @@ export class Search {
 
   #eventsOf(state: WorldState, weight: 0 | 1 | 2, isFirst: boolean): WorldEvent[] {
     const events = weight === 0 ? this.#choices.course(state) : this.#choices.surprises(state, weight);
-    if (weight === 0) events.push(...this.#choices.checks(state, this.result.deadlock === undefined));
+    if (weight === 0) events.push(...this.#choices.checks(state));
     if (isFirst && weight !== 1 && this.#model.isFresh && this.#variations) events.push({ kind: 'start' });
     return events;
-  }
-
-  /** Records a finding. A deadlock ends the search only if the protocol claims to have none. */
-  #noteFinding(finding: Finding): void {
-    const isNote = finding.violation instanceof Deadlock && !this.#model.protocol.user?.deadlockFree;
-    this.result[isNote ? 'deadlock' : 'found'] ??= finding;
   }
 
   /** Queues a state if it is new, or if some of its previously sleeping events are now awake. */

@@ -95,6 +95,7 @@ class UserProtocol implements UserProtocolModel {
   readonly assumes: Assumptions;
   readonly keepsDone: KeepsDone;
   readonly hasEventually: boolean;
+  readonly hasModel: boolean;
   readonly deadlockFree: boolean;
   readonly constraint: UserProtocolModel['constraint'];
   readonly unreached: Set<string>;
@@ -131,15 +132,19 @@ class UserProtocol implements UserProtocolModel {
       racesResponses: definition.model !== undefined && nodes.length > 1,
       keepsUnflushed: anyCrash || tolerates(definition, ['mid-turn', 'half-flush']),
       stopsSending: anyCrash || tolerates(definition, ['bomb']),
+      delays: tolerates(definition, ['delay', 'reordering', 'late', 'pause']),
+      // Invariants may compare the times in contexts, which stand still during a pause.
+      pauses: tolerates(definition, ['pause']) && !readsTime,
     };
     this.#states = new ClusterStates(definition, nodes);
     this.keepsDone = this.#states.keepsDone;
     this.assumes = definition.assumes ?? {};
     this.hasEventually = hasEventually(definition);
+    this.hasModel = definition.model !== undefined;
     const { constraint } = definition;
     this.constraint =
       constraint && ((state) => holdsIn('the constraint', constraint, this.#states.of(state)));
-    this.deadlockFree = definition.deadlockFree === true;
+    this.deadlockFree = definition.deadlockFree ?? true;
     this.unreached = new Set(Object.keys(definition.sometimes ?? {}));
     this.#operations = new ClientOperations(definition, nodes);
     this.#copies = new StateCopies(definition.times);
@@ -218,6 +223,10 @@ class UserProtocol implements UserProtocolModel {
         this.unreached.delete(name);
   }
 
+  checkRecipients(): void {
+    this.#recipients.check();
+  }
+
   unmetIn(state: ClusterSource): Violation | undefined {
     return unmetIn(this.#definition, this.#states.of(state), 'after faults and new requests have stopped');
   }
@@ -251,7 +260,9 @@ class UserProtocol implements UserProtocolModel {
       ...unanswered.map(({ name }) => `no run had a response to ${name}`),
       ...Array.from(this.#copies.unusedTimes, (name) => `times: no context had a field named ${name}`),
       ...(doubt === undefined ? [] : [doubt]),
-      ...(this.hasAllOperations ? [] : ['some operations were left out, so deadlocks were not detected']),
+      ...(this.hasAllOperations || !this.deadlockFree
+        ? []
+        : ['some operations were left out, so deadlocks were not detected']),
       ...(this.readsTime
         ? ['roles read the clock only at timers, just before them, and after an hour without any']
         : []),

@@ -21,6 +21,8 @@ export interface GuidedSwarmOptions
   readonly signal: AbortSignal;
   /** Called if the time limit has interrupted a run that was taking long. */
   readonly onInterrupted?: () => void;
+  /** Until this promise settles, the search leaves one processor to other work, unless it has only one. */
+  readonly reservation?: Promise<unknown> | undefined;
 }
 
 /** The number of concurrent runs. It is large enough to keep all threads busy while one run is slow. */
@@ -39,6 +41,27 @@ function fits(
   return nodes === (requested.nodes ?? nodes) && !hasForbidden;
 }
 
+/** Limits the number of concurrent runs. */
+class Permits {
+  readonly #waiting: (() => void)[] = [];
+  #free: number;
+
+  constructor(count: number) {
+    this.#free = count;
+  }
+
+  async acquire(): Promise<void> {
+    if (this.#free > 0) this.#free -= 1;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  }
+
+  release(): void {
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#free += 1;
+    else next();
+  }
+}
+
 export interface GuidedSwarmResult {
   readonly corpus: Corpus;
   /** The saved runs that the corpus has not received, and that a later search may still need. */
@@ -55,6 +78,7 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<GuidedSw
     untilMs,
     onExamined,
     onInterrupted,
+    reservation,
     ...settings
   } = options;
   const { hasShortRuns, faults: possible } = await loadProtocol(settings.protocol);
@@ -63,14 +87,20 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<GuidedSw
   const fitting = kept.filter((run) => fits(run, settings, possible));
   const search = new Search({ seed, faultPhaseMs, hasShortRuns, kept: fitting });
   let passed = 0;
+  let hasEnded = false;
   const pool = simulationThreads(threadFile('search-thread', import.meta.url));
+  const permits = new Permits(reservation === undefined ? pool.maxThreads : Math.max(1, pool.maxThreads - 1));
+  void Promise.allSettled([reservation]).then(() => permits.release());
   try {
     await runSearch({
       search,
       window: WINDOW,
       examine: async (schedule) => {
         const task: ScheduleTask = { ...settings, faultPhaseMs, schedule };
-        const examined: Examined = await pool.run(task, { signal });
+        await permits.acquire();
+        // A destroyed pool would start a new thread.
+        if (hasEnded) throw new Error('the search has ended');
+        const examined: Examined = await pool.run(task, { signal }).finally(() => permits.release());
         throwMistake(examined.failure);
         return examined;
       },
@@ -86,6 +116,7 @@ export async function guidedSwarm(options: GuidedSwarmOptions): Promise<GuidedSw
     if (!signal.aborted) throw error;
     if (!given.aborted) onInterrupted?.();
   } finally {
+    hasEnded = true;
     await pool.destroy();
   }
   return {

@@ -2,7 +2,7 @@ import { types } from 'node:util';
 import { comparison, type LiveActors, stateOf } from './abstraction.ts';
 
 /** What distinguishes the states of one node. */
-interface Summary {
+export interface Summary {
   readonly states: string;
   /** The integers of the contexts, and the sizes of their collections, by role and field. */
   readonly numbers: ReadonlyMap<string, number>;
@@ -31,15 +31,11 @@ export class NumberOrder {
     if (actors.size === 0) return {};
     this.#summaries.set(node, after);
     if (before === undefined) return { cluster: this.#describeCluster(running) };
-    const changes = [...after.numbers].filter(
-      ([field, value]) => (before.numbers.get(field) ?? value) !== value,
-    );
+    const changes = changesOf(before, after);
     if (changes.length === 0 && before.states === after.states) return {};
     const added = changes.map(([field]) => field).filter((field) => !this.#varying.includes(field));
     if (added.length > 0) this.#varying = [...this.#varying, ...added].sort();
-    const directions = changes.map(([field, value]) => field + comparison(value, before.numbers.get(field)!));
-    const transition = `${before.states} → ${after.states}: ${directions.join(' ')}`;
-    return { cluster: this.#describeCluster(running), transition };
+    return { cluster: this.#describeCluster(running), transition: transitionOf(before, after) };
   }
 
   #describeCluster(running: readonly string[]): string {
@@ -57,7 +53,19 @@ export class NumberOrder {
   }
 }
 
-function summaryOf(actors: LiveActors): Summary {
+function changesOf(before: Summary, after: Summary): [field: string, value: number][] {
+  return [...after.numbers].filter(([field, value]) => (before.numbers.get(field) ?? value) !== value);
+}
+
+/** Describes the change of a node's states, and which of its numbers have risen or fallen. */
+export function transitionOf(before: Summary, after: Summary): string {
+  const directions = changesOf(before, after).map(
+    ([field, value]) => field + comparison(value, before.numbers.get(field)!),
+  );
+  return `${before.states} → ${after.states}: ${directions.join(' ')}`;
+}
+
+export function summaryOf(actors: LiveActors): Summary {
   let states = '';
   const numbers = new Map<string, number>();
   for (const [role, actor] of actors) {

@@ -33,6 +33,8 @@ export interface Examined {
   readonly turns?: number;
   /** What the checks could not see. */
   readonly notes?: readonly string[];
+  /** Why the history has no verdict, if it has none. */
+  readonly undecided?: string;
   readonly failure: Failure | undefined;
 }
 
@@ -57,6 +59,7 @@ export async function examineSchedule(common: Common, schedule: Schedule): Promi
   let complete: WholeSchedule | undefined;
   let failure: Examined['failure'];
   let notes: readonly string[] = [];
+  let undecided: string | undefined;
   const { seed, nodes, recorded, rounds } = schedule;
   try {
     const result = await experiment({
@@ -74,6 +77,7 @@ export async function examineSchedule(common: Common, schedule: Schedule): Promi
       },
     });
     notes = result.notes ?? [];
+    undecided = result.undecided;
   } catch (error) {
     if (complete === undefined) throw error;
     failure = failureOf(error, []);
@@ -85,6 +89,7 @@ export async function examineSchedule(common: Common, schedule: Schedule): Promi
     visits: [...reached.values()],
     turns,
     notes,
+    ...(undecided !== undefined && { undecided }),
     failure,
   };
 }

@@ -30,13 +30,14 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly assumes?: Assumptions;
   /**
    * Limits the model checker, as a state constraint does in TLC. A state for which this returns false is checked against the
-   * invariants, but nothing that follows it is explored. The simulator and the search ignore it.
+   * invariants, but nothing that follows it is explored. Simulations ignore it.
    */
   readonly constraint?: (cluster: ClusterState) => boolean;
   /**
-   * Makes the model checker report a deadlock as a violation instead of in a note. Defaults to false.
+   * Whether the model checker looks for deadlocks, which are violations. Defaults to true. Set it to false if the protocol
+   * leaves requests unanswered on purpose.
    *
-   * To find deadlocks, the checker follows a fair run from each state in which every operation has started
+   * To find deadlocks, the checker follows a fair run from each state in which no further operation can start
    * and no fault has occurred.
    */
   readonly deadlockFree?: boolean;

@@ -35,6 +35,12 @@ describe('synod explore', () => {
     expect(status).to.equal(0);
   });
 
+  it('exits with status 3 if it has not completed the bounds that it was given', async () => {
+    const { status, stdout } = await workplace.run(['explore', '--surprises', '9', '--until', '1s']);
+    expect(stdout).to.include('\nundecided: some runs within the bounds').and.not.include('no violations');
+    expect(status).to.equal(3);
+  });
+
   it('prints the result as one JSON line with --json', async () => {
     const { stdout } = await workplace.run([...TINY, '--json']);
     const explored: Record<string, unknown> = JSON.parse(stdout);
@@ -71,7 +77,8 @@ describe('synod explore', () => {
     const { stdout } = await workplace.run(command);
     expect(stdout)
       .to.match(/\n {2}all runs by surprises, .*: done \(/)
-      .and.match(/\n {2}all runs in any order, .*: done \(/);
+      .and.match(/\n {2}all runs in any order, .*: done \(/)
+      .and.match(/\n {2}[\d,]+ random walks \(/);
     expect((await workplace.run([...command, '--cuts', '0'])).stdout)
       .to.include('\ncomplete')
       .and.not.include('any order');

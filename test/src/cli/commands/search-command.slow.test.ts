@@ -74,6 +74,54 @@ describe('synod search', () => {
     expect(replayed.stdout).to.contain(lines[0]);
   });
 
+  describe('with a protocol whose workload never sends its operation', () => {
+    const moduleWith = (context: string, invariant: string) =>
+      workplace.file(
+        'protocol.mjs',
+        `import { send } from '${import.meta.resolve('synod/runtime')}';
+        import { defineProtocol } from '${import.meta.resolve('synod/simulation')}';
+        import { createMachine } from '${import.meta.resolve('xstate')}';
+        const actions = ({ event }) => send(event.from, { type: 'ok' });
+        const peer = createMachine({
+          context: () => (${context}),
+          initial: 'whole',
+          on: { go: { actions } },
+          states: { whole: { on: { break: { target: 'broken', actions } } }, broken: {} },
+        });
+        export const program = () => ({ roles: { peer }, start: [{ role: 'peer' }] });
+        export const protocol = defineProtocol({
+          name: 'fragile', program: import.meta.url, sizes: [2], messages: ['go'], faults: [],
+          workload: ({ request }) => request('0/peer', { type: 'go' }),
+          operations: [{ to: '1/peer', message: { type: 'break' } }],
+          invariants: { whole: ({ actors }) => ${invariant} },
+        });`,
+      );
+    const IS_WHOLE = "actors('peer').every(({ value }) => value === 'whole')";
+
+    it('reports the violation of a random walk, and saves a run that replay accepts', async () => {
+      const file = join(workplace.path, 'found.jsonl');
+      const search = (...args: string[]) => workplace.run(['search', '--trace', file, ...args]);
+      const module = moduleWith('{}', IS_WHOLE);
+      const { status, stdout } = await search('--protocol', module, '--until', '1h');
+      expect(stdout).to.match(/^whole: .*\n {2}1 is asked to break; peer enters broken/);
+      expect(stdout).to.include('found by a random walk, shortened to 1 event; reproduce: npx synod replay ');
+      expect(status).to.equal(1);
+      const replayed = await workplace.run(['replay', file]);
+      expect([replayed.status, replayed.stdout.includes('1 is asked to break')]).to.deep.equal([1, true]);
+      expect((await workplace.run(['replay', file, '--step'])).status).to.equal(2);
+      expect((await search('--protocol', module, '--runs', '3')).status).to.equal(0);
+      // The trace of a simulation replaces the saved run.
+      expect((await search('--protocol', moduleWith('{}', 'false'), '--runs', '1')).status).to.equal(1);
+      expect(readFileSync(file, 'utf8')).to.match(/^\{"trace"/);
+    });
+
+    it('says why it takes no walks, and still runs the simulations', async () => {
+      const module = moduleWith('{ call() {} }', IS_WHOLE);
+      const { stdout } = await workplace.run(['search', '--protocol', module, '--until', '5s']);
+      expect(stdout).to.match(/; no violations; .*\nnote: no random walks were taken: .*call is a function/);
+    });
+  });
+
   it('rejects a --keep file that is malformed or from another protocol, and names the file', async () => {
     const files = [
       workplace.file('other.jsonl', '{"kept":"synod","version":1,"protocol":"paxos"}\n'),

@@ -73,7 +73,7 @@ describe('a constraint', () => {
       ...every(10, { actions: assign({ n: ({ context }: Any) => context.n + 1 }) }),
       on: { go: does(({ n }, event) => (n >= 3 ? ok(event) : undefined)) },
     },
-    { deadlockFree: true, eventually: { counted: (state) => counts(state).every((n) => n >= 3) } },
+    { eventually: { counted: (state) => counts(state).every((n) => n >= 3) } },
   );
   const below = (limit: number) => (state: Any) => counts(state).every((n) => n < limit);
 

@@ -152,7 +152,7 @@ export function raftElection(bug?: 'stale vote'): DefinedProtocol {
 
 export function ricartAgrawala(
   bug?: 'both defer',
-  changes: Partial<ProtocolDefinition> = { deadlockFree: true },
+  changes: Partial<ProtocolDefinition> = {},
 ): DefinedProtocol {
   const answer = (defers: (self: Any, event: Any) => boolean) =>
     does((self, event) => {

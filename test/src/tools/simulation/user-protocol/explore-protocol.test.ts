@@ -22,7 +22,7 @@ function explore(
   changes: Partial<ProtocolDefinition> = {},
   options: Partial<ExploreOptions> = {},
 ) {
-  return exploreSmallWorld({ protocol: protocolOf(load, changes), ...options });
+  return exploreSmallWorld({ protocol: protocolOf(load, { deadlockFree: false, ...changes }), ...options });
 }
 
 /** An invariant that fails if the context of any peer matches. */
@@ -392,7 +392,9 @@ describe("exploring a user's protocol", () => {
     };
     for (const [name, [load, message]] of Object.entries(cases)) {
       it(`for ${name}`, async () => {
-        const error = await rejectionOf(explore(load));
+        const error = await rejectionOf(
+          explore(load, { deadlockFree: name !== 'state outside the context' }),
+        );
         expect(error).to.include({ code: 'SYNOD_BAD_PROTOCOL' });
         expect(error.message).to.match(message);
       });

@@ -62,7 +62,7 @@ describe('a counterexample', () => {
     ],
     'starts; draws': [
       { entry: does((self) => Object.assign(self, { n: self.random.integer(0, 7) === 6 ? 2 : 0 })).actions },
-      {},
+      { deadlockFree: false },
     ],
   };
 
@@ -119,20 +119,27 @@ describe('an exploration', () => {
     expect(caveats.join()).to.include('other random numbers').and.include('cost 2 surprises');
   });
 
-  it('resolves with a caveat if only the basic runs fit', async () => {
-    const [module, options] = [
-      moduleBeside('./lazy-register', import.meta.url),
-      { anyOrder: true, operations: 1, timers: 1, crashes: 1 },
-    ];
-    const { passes } = await exploreProtocol(module, options);
-    const { isWhole, caveats } = await exploreProtocol(module, { ...options, statesMax: passes[0]!.states });
-    expect([isWhole, caveats.join().includes('only the basic runs are complete')]).to.deep.equal([
-      false,
-      true,
-    ]);
-    expect(
-      (await rejectionOf(exploreProtocol(module, { ...options, crashes: 9, statesMax: 1 }))).code,
-    ).to.equal('SYNOD_BAD_OPTION');
+  it('is undecided unless all runs within the bounds fit', async () => {
+    const module = moduleBeside('./lazy-register', import.meta.url);
+    const options = { anyOrder: true, operations: 1, timers: 1, crashes: 1 };
+    const { passes, undecided } = await exploreProtocol(module, options);
+    expect(undecided).to.equal(undefined);
+    for (const statesMax of [passes[0]!.states, 1])
+      expect(await rejectionOf(exploreProtocol(module, { ...options, statesMax }))).to.include({
+        code: 'SYNOD_UNDECIDED',
+      });
+  });
+
+  it('is undecided if a model has no successful operation to check', async () => {
+    const write = (outcome: 'ok' | 'fail') => ({
+      ...go(),
+      call: { f: 'write', value: 1 },
+      result: () => ({ outcome }),
+    });
+    const undecided = async (outcome: 'ok' | 'fail') =>
+      (await explore(counting, { model: 'register', operations: [write(outcome)] })).undecided;
+    expect(await undecided('ok')).to.equal(undefined);
+    expect(await undecided('fail')).to.include('no operation succeeded');
   });
 
   it('must reach each situation in `sometimes`', async () => {
@@ -147,25 +154,19 @@ describe('an exploration', () => {
 });
 
 describe('a deadlock', () => {
-  it('is a note with its path unless the protocol claims to have none', async () => {
-    const { found, caveats } = await exploreSmallWorld({
-      protocol: ricartAgrawala('both defer', {}),
-      surprises: 1,
-    });
-    expect(found).to.equal(undefined);
-    expect(caveats[0]).to.match(
-      /^deadlock: .*enter at node 0 and enter at node 1.*\n {2}0 is asked to enter/,
-    );
+  it('is a violation unless the protocol allows it', async () => {
+    const explored = (changes: Partial<ProtocolDefinition>) =>
+      exploreSmallWorld({ protocol: ricartAgrawala('both defer', changes), surprises: 1 });
+    const { violation } = (await explored({})).found!.story;
+    expect(violation!.message).to.match(/^deadlock: .*enter at node 0 and enter at node 1/);
+    expect(await explored({ deadlockFree: false })).to.include({ found: undefined, isWhole: true });
   });
 
   const remember = does((self, { from }) => Object.assign(self, { from }));
   const respond = does((self) => self.from && ok(self));
 
   it('includes a repetition that causes only ignored messages', async () => {
-    const { found } = await explore(
-      { on: { go: does(() => send('1/peer', { type: 'ping' })) } },
-      { deadlockFree: true },
-    );
+    const { found } = await explore({ on: { go: does(() => send('1/peer', { type: 'ping' })) } }, {});
     expect(found!.story.violation!.invariant).to.equal('deadlock');
   });
 
@@ -204,7 +205,7 @@ describe('a deadlock', () => {
     ],
   }))
     it(`is not a wait for ${title}`, async () => {
-      expect(await explore(config, { ...changes, deadlockFree: true }, options)).to.include({
+      expect(await explore(config, changes, options)).to.include({
         isWhole: true,
         found: undefined,
       });

@@ -9,7 +9,6 @@ import type { Any } from '../../../durable/functions/harness.ts';
 import { does, store } from './classics.ts';
 import { protocolOf } from './given-program.ts';
 import {
-  changed,
   counts,
   define,
   every,
@@ -171,7 +170,7 @@ describe('deadlockFree', () => {
     ['messages that never stop', { ...pingPong, on: { ball: pingPong.on.ball } }],
   ] as const)
     it(`finds a deadlock beside ${title}`, async () => {
-      const protocol = define(config, { deadlockFree: true });
+      const protocol = define(config);
       const result = await explore(protocol);
       expect(result.found!.story.violation!.invariant).to.equal('deadlock');
       await expectLoop(protocol, result, ['peer']);
@@ -187,7 +186,6 @@ describe('deadlockFree', () => {
       define(
         { type: 'parallel', states: { heart: every(10), server } },
         {
-          deadlockFree: true,
           faults: ['client-loss'],
           eventually: { answered: ({ responses }) => responses().every(({ response }) => response) },
         },
@@ -196,7 +194,7 @@ describe('deadlockFree', () => {
     );
   });
 
-  it('is not needed for the note about an undecided run', async () => {
+  it('notes an undecided run', async () => {
     const { caveats } = await explore(define({ on: { go: does(({ random }) => random.integer(0, 1)) } }));
     expect(caveats.join()).to.include('"deadlock" is undecided');
   });
@@ -207,20 +205,21 @@ describe('deadlockFree', () => {
       on: { go: { target: '.busy', ...remember } },
       states: { idle: {}, busy: { after: { 150: respond } } },
     };
-    const { caveats } = await explore(
-      define({ type: 'parallel', states: { heart: every(50), server } }, { deadlockFree: true }),
-    );
+    const { caveats } = await explore(define({ type: 'parallel', states: { heart: every(50), server } }));
     expect(caveats.join()).to.include('only if clients repeat their requests');
   });
 
-  it('reports an exception beyond the bounds, which is otherwise a note', async () => {
+  it('reports an exception beyond the bounds', async () => {
     const protocol = define({ after: { 10: does(() => assert.fail()) } });
-    expect(await explored(changed(protocol, { deadlockFree: true }), { timers: 0 })).to.equal(
-      'nodes do not fail',
-    );
-    expect((await explore(protocol, { timers: 0 })).caveats.join()).to.include(
-      'violates "nodes do not fail"',
-    );
+    expect(await explored(protocol, { timers: 0 })).to.equal('nodes do not fail');
+  });
+
+  it('reports an exception that needs more repetitions than their bound, unless that is 0', async () => {
+    const go = does((self, { from }) => assert.ok(Object.assign(self, { from, n: self.n + 1 }).n < 4));
+    const server = { on: { go }, after: { 100: respond } };
+    const protocol = define({ type: 'parallel', states: { heart: every(10), server } });
+    expect(await explored(protocol, { timers: 0 })).to.equal('nodes do not fail');
+    expect(await explored(protocol, { timers: 0, retries: 0 })).to.equal('passed');
   });
 
   it('leaves the note about a response that only a fair run has reached', async () => {
@@ -255,7 +254,7 @@ describe('deadlockFree', () => {
           start: [{ role: 'peer', input: {} }],
         };
       },
-      { deadlockFree: true, operations: Array(5).fill(go()) },
+      { operations: Array(5).fill(go()) },
     );
     expect(await explored(protocol, { surprises: 0 })).to.equal('passed');
   });

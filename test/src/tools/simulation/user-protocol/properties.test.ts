@@ -311,7 +311,7 @@ describe('a complete exploration', () => {
             end: { type: 'final' },
           },
         },
-        { eventually: { anything: () => true } },
+        { eventually: { anything: () => true }, deadlockFree: false },
       ),
       { timers: 0 },
     );
