@@ -1,22 +1,19 @@
 import { randomUUID } from 'node:crypto';
-import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { SynodError } from '../../../actors/support/errors.ts';
 import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible } from '../../support/exit-status.ts';
 import { checkOutput, isOfKind } from '../../support/output-file.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import type { Explored, ExploreProgress } from '../../tools/model-checker/explore.ts';
 import { exploreOnThread } from '../../tools/model-checker/explore-on-thread.ts';
+import { isBuiltIn } from '../../tools/model-checker/explore-protocol.ts';
 import { LATE_NODES_MAX } from '../../tools/model-checker/world-events.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
-import { type Explained, type ExplainOptions, explain } from '../../tools/simulation/search/explain.ts';
 import { guidedSwarm } from '../../tools/simulation/search/guided-swarm.ts';
 import { readKeptRuns, writeKeptRuns } from '../../tools/simulation/search/kept-runs.ts';
 import type { WholeSchedule } from '../../tools/simulation/search/schedule.ts';
 import type { Failing } from '../../tools/simulation/search/shrink.ts';
-import { replayCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
 import { UndecidedRuns } from '../../tools/simulation/swarm/undecided-runs.ts';
 import { TRACE_FILE } from '../../traces/trace-file.ts';
@@ -24,7 +21,8 @@ import { duration, integer, nodeCount } from '../option-values.ts';
 import { counted } from '../output/explore-report.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
 import { writeOut } from '../output/streams.ts';
-import { SAVED_RUN, savedRunOf, writeSavedRun } from '../saved-run.ts';
+import { SAVED_RUN } from '../saved-run.ts';
+import { linesOf, type Report, type Reported, reportSimulation, reportWalk } from '../search-report.ts';
 import { faultList, protocolOf, protocolReference } from '../simulate-options.ts';
 
 /** The maximum number of corpus runs that `--keep` saves. */
@@ -87,12 +85,6 @@ interface Simulated {
   readonly undecided: string | undefined;
 }
 
-/** A violation as the command reports it. */
-interface Reported {
-  readonly violation: Pick<Explained, 'message' | 'lines'>;
-  readonly text: readonly string[];
-}
-
 /** What the parts of a search share. */
 interface Context {
   readonly name: string;
@@ -110,7 +102,8 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
     ...(faults === undefined ? {} : { faults }),
     ...(nodes === undefined ? {} : { nodes }),
   };
-  const { name } = await protocolOf(protocol);
+  const loaded = await protocolOf(protocol);
+  const { name } = loaded;
   const kept = keep === undefined ? [] : readKeptRuns(keep, name);
   const untilMs = options.until ?? (runs === undefined ? UNTIL_MS : undefined);
   using bar = new ProgressBar(`${name}: starting`);
@@ -124,15 +117,18 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
     bar,
     signal: AbortSignal.any([signal, stop.signal]),
   });
-  const walking = takesWalks(options) ? walk(options, contextOf(stops.walks), stops.simulations) : undefined;
-  const [simulated, walked] = await Promise.all([
-    simulate(options, contextOf(stops.simulations), kept, walking).finally(() => {
-      // A walk that has found a violation is still being shortened.
-      if (!stops.simulations.signal.aborted) stops.walks.abort();
-    }),
-    walking,
-  ]);
-  const { explored, refusal } = walked ?? {};
+  const walking = takesWalks(options, loaded)
+    ? walk(options, contextOf(stops.walks), stops.simulations)
+    : undefined;
+  let simulated: Simulated | undefined;
+  try {
+    simulated = await simulate(options, contextOf(stops.simulations), kept, walking);
+  } finally {
+    if (simulated === undefined || simulated.failing !== undefined) stops.walks.abort();
+    await Promise.allSettled([walking]);
+  }
+  const explored = await (simulated.failing === undefined ? walking : walking?.catch(() => undefined));
+  const refusal = explored?.undecided;
   // Other users can write to the temporary folder, so they must not be able to predict the name.
   const file = trace ?? join(tmpdir(), `synod-${name}-${randomUUID().slice(-12)}.jsonl`);
   let reported: Reported | undefined;
@@ -160,17 +156,18 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   return simulated.undecided === undefined ? EXIT_OK : EXIT_UNKNOWN;
 }
 
-/** Walks are not counted in runs, choose their own faults, and need a model of a small cluster. */
-function takesWalks({ protocol, runs, faults, nodes = 0 }: SearchArguments): boolean {
-  return runs === undefined && faults === undefined && nodes <= LATE_NODES_MAX && protocol !== 'actors';
+/** Walks are not counted in runs, choose their own faults, and need a protocol that the model checker knows. */
+function takesWalks({ protocol, runs, faults, nodes = 0 }: SearchArguments, loaded: object): boolean {
+  const hasModel = isBuiltIn(protocol) || 'definition' in loaded;
+  return hasModel && runs === undefined && faults === undefined && nodes <= LATE_NODES_MAX;
 }
 
-/** Returns the result of the walks, or the reason why the model checker cannot run the protocol. */
+/** Takes the walks, and stops the simulations at a violation or an error. */
 async function walk(
   { protocol, nodes, seed }: SearchArguments,
   { name, untilMs = UNTIL_MS, bar, signal }: Context,
   simulations: AbortController,
-): Promise<{ readonly explored?: Explored; readonly refusal?: string }> {
+): Promise<Explored> {
   const onProgress = ({ walks }: ExploreProgress): void => {
     if (!walks?.hasFound) return;
     simulations.abort();
@@ -182,10 +179,8 @@ async function walk(
       { untilMs, signal, onProgress },
     );
     if (explored.found !== undefined) simulations.abort();
-    return { explored };
+    return explored;
   } catch (error) {
-    // The simulator accepts protocols that the model checker cannot run, and reports their mistakes itself.
-    if (error instanceof SynodError && !simulations.signal.aborted) return { refusal: error.message };
     simulations.abort();
     throw error;
   }
@@ -233,74 +228,4 @@ async function simulate(
     notes: [...notes],
     undecided: examined === 0 ? 'no run has finished. Allow more time' : undecided.missing,
   };
-}
-
-async function reportSimulation(failing: Failing, options: ExplainOptions): Promise<Reported> {
-  const { protocol, file } = options;
-  if (isOfKind(file, SAVED_RUN)) rmSync(file);
-  const explained = await explain(failing, options);
-  const { injections, injectionsBefore, isAfterRestarts } = explained;
-  const replay = replayCommandFor(protocol, file);
-  const text = [
-    ...stepsOf(explained),
-    ...(isAfterRestarts
-      ? ['the last crashes are not injected faults: every run ends by restarting all nodes']
-      : []),
-    `inspect: ${replay} --inspect`,
-    `${injections} of ${injectionsBefore} injected faults are needed; reproduce: ${replay}`,
-  ];
-  return { violation: explained, text };
-}
-
-function reportWalk(protocol: string, explored: Explored, file: string): Reported {
-  const { story, events } = explored.found!;
-  writeSavedRun('--trace', file, savedRunOf({ protocol }, explored));
-  const violation = { message: story.violation!.message, lines: story.lines };
-  const replay = replayCommandFor(protocol, file);
-  const text = [
-    ...stepsOf(violation),
-    ...explored.caveats.map((note) => `note: ${note}`),
-    `inspect: ${replay} --inspect`,
-    `found by a random walk, shortened to ${counted(events.length, 'event')}; reproduce: ${replay}`,
-  ];
-  return { violation, text };
-}
-
-function stepsOf({ message, lines }: Reported['violation']): string[] {
-  return [
-    message.trimEnd(),
-    ...(message.includes('\n') && lines.length > 0 ? ['last steps:'] : []),
-    ...lines.map((line) => `  ${line}`),
-  ];
-}
-
-/** The result, as `--json` prints it. */
-interface Report extends Record<'runs' | 'states' | 'kept' | 'seconds', number> {
-  readonly protocol: string;
-  readonly walks: number | undefined;
-  readonly violation?: Reported['violation'] & { readonly trace: string };
-  readonly undecided?: string | undefined;
-  readonly notes?: readonly string[];
-}
-
-function linesOf({
-  protocol,
-  runs,
-  states,
-  kept,
-  walks,
-  seconds,
-  violation,
-  undecided,
-  notes = [],
-}: Report): string[] {
-  const [runCount, reached] = [runs, states].map((number) => number.toLocaleString('en-US'));
-  const walked = walks === undefined ? '' : `, ${counted(walks, 'random walk')}`;
-  let end = violation === undefined ? 'no violations' : 'stopped at a violation';
-  if (undecided !== undefined) end = 'undecided';
-  return [
-    `${protocol}: ${runCount} runs reached ${reached} states, ${kept} runs kept${walked}; ${end}; ${seconds.toFixed(1)} s`,
-    ...(undecided === undefined ? [] : [`undecided: ${undecided}`]),
-    ...notes.map((note) => `note: ${note}`),
-  ];
 }

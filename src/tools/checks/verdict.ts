@@ -61,7 +61,7 @@ export const NOTHING_SUCCEEDED = 'no operation succeeded';
 
 /** Every system can produce a history in which no operation has succeeded, so such a history does not pass. */
 export function unlessNothingSucceeded<Found extends Anomaly>(
-  history: History,
+  history: Pick<History, 'operations'>,
   findings: Findings<Found>,
 ): Findings<Found> {
   if (findings.verdict === 'violated' || history.operations.some(({ outcome }) => outcome === 'ok'))

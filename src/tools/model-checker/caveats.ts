@@ -13,16 +13,18 @@ const FIXED_DRAWS =
 const CONSTRAINED =
   'the constraint has cut runs short. Nothing beyond it was checked, and such a run counts neither as a deadlock nor for eventually';
 
+export function caveatsOfViolation({ protocol: { user } }: ClusterModel): string[] {
+  return user?.readsTime ? ['messages took no time, so successive steps can read the same time'] : [];
+}
+
 /** Returns what a finished exploration cannot vouch for, beyond its bounds. */
-export function caveatsOf(
-  { protocol: { user }, nodes: { used }, operations, names, liveness, checks, coverage }: ClusterModel,
-  passes: Passes,
-): string[] {
+export function caveatsOf(model: ClusterModel, passes: Passes): string[] {
+  const { protocol, nodes, operations, names, liveness, checks, coverage } = model;
+  const { user } = protocol;
+  const { used } = nodes;
   const { space, isWhole, found } = passes.main;
   const caveats = used.fixedDraws ? [FIXED_DRAWS] : [];
-  if (found !== undefined && user?.readsTime)
-    caveats.push('messages took no time, so successive steps can read the same time');
-  if (found !== undefined) return caveats;
+  if (found !== undefined) return [...caveats, ...caveatsOfViolation(model)];
   if (!isWhole && passes.areBasicRunsWhole)
     caveats.push(
       `only the basic runs are complete. There were too many states with other draws, repeated requests, ${ADDITIONS}`,
@@ -65,7 +67,7 @@ export function caveatsOf(
  * @param isOpenEnded Whether the exploration was only asked to search until its time is over.
  */
 export function whyUndecided(
-  { protocol: { user }, operations, coverage }: ClusterModel,
+  { protocol: { user }, operations, coverage, liveness }: ClusterModel,
   { main, results }: Passes,
   isOpenEnded: boolean,
 ): string | undefined {
@@ -77,6 +79,9 @@ export function whyUndecided(
     return 'not even the basic runs without surprises were completed. Allow more time, or use fewer operations';
   if (user?.hasModel && operations.length > 0 && !coverage.hasSuccess)
     return 'no operation succeeded in any run, so the model has checked nothing. Check that the nodes respond to `operations` within the bounds';
+  const unanswered = operations.find((_, index) => !coverage.answered.has(index));
+  if (unanswered !== undefined && liveness.suspectsDeadlock)
+    return `no run had a response to ${unanswered.name}, which may be a deadlock. If it needs more timeouts, raise \`timers\`. If it gets none on purpose, set deadlockFree: false`;
   return undefined;
 }
 

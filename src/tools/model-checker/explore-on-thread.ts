@@ -35,6 +35,7 @@ export async function exploreOnThread(
     realClock.after(graceMs, () => stuck.abort(), false);
   };
   port1.on('message', onProgress);
+  if (signal.aborted) stop(GRACE_MS.until);
   signal.addEventListener('abort', () => stop(GRACE_MS.signal));
   const cancel = realClock.after(untilMs, () => stop(GRACE_MS.until));
   try {

@@ -1,4 +1,5 @@
 import { realClock } from '../../../actors/platform/real-time.ts';
+import { isSynodError } from '../../../actors/support/errors.ts';
 import {
   callback,
   checkOption,
@@ -21,7 +22,7 @@ import { BadProtocolError } from '../simulation/user-protocol/mistakes.ts';
 import { Violation } from '../simulation/violation.ts';
 import type { Instrument } from '../simulation/watch/instrumented-program.ts';
 import { withBreaks } from './breaks.ts';
-import { caveatsOf, whyUndecided } from './caveats.ts';
+import { caveatsOf, caveatsOfViolation, whyUndecided } from './caveats.ts';
 import { type ClusterModel, createClusterModel } from './cluster-model.ts';
 import { type EventTrace, traceEvents } from './counterexamples/event-trace.ts';
 import { type Explanation, explain } from './counterexamples/explanation.ts';
@@ -34,6 +35,7 @@ import type { Finding, SearchProgress, Trail } from './search/search.ts';
 import { defaultBoundsOf, protocolModelOf } from './user-protocol/protocol-model-of.ts';
 import type { Tracked } from './user-protocol/tracked.ts';
 import { UntrackedError } from './user-protocol/tracked.ts';
+import { UncheckableError } from './user-protocol/uncheckable.ts';
 import { type Walked, Walks } from './walks/walks.ts';
 import { LATE_NODES_MAX, type WorldEvent } from './world-events.ts';
 import { COUNTS, NO_COUNTS } from './world-state.ts';
@@ -74,7 +76,10 @@ export interface ExploreOptions extends ModelSettings {
    * more timer, up to `timers`.
    */
   readonly alternates?: boolean;
-  /** Whether to take only the random walks, as `synod search` does beside its simulations. Defaults to false. */
+  /**
+   * Whether to take only the random walks, as `synod search` does beside its simulations. Defaults to false. If the roles read
+   * the clock, or the model checker cannot run the protocol, the result is then `undecided`.
+   */
   readonly onlyWalks?: boolean;
   /** The seed of the random walks. Defaults to 1. */
   readonly seed?: number;
@@ -217,7 +222,22 @@ const ALL_FAULTS: PossibleFaults = {
  */
 export async function exploreSmallWorld(options: ExploreOptions): Promise<Explored> {
   checkOptions(EXPLORE_OPTIONS, options);
+  let hasStarted = false;
+  try {
+    return await exploreModel(options, () => {
+      hasStarted = true;
+    });
+  } catch (error) {
+    // Once the nodes have started, any other error is a finding.
+    const isRefusal = error instanceof UncheckableError || (!hasStarted && isSynodError(error));
+    if (!options.onlyWalks || !isRefusal) throw error;
+    return { ...unsearched({ ...DEFAULT_BOUNDS, reorders: undefined }), undecided: error.message };
+  }
+}
+
+function exploreModel(options: ExploreOptions, onStart: () => void): Promise<Explored> {
   return withModel(options, false, (model, createModel) => {
+    onStart();
     const bounds = boundsOf(options);
     if (model instanceof Violation)
       return { ...unsearched(bounds), found: { story: { violation: model, lines: [] }, events: [] } };
@@ -226,6 +246,8 @@ export async function exploreSmallWorld(options: ExploreOptions): Promise<Explor
       ...(options.retries !== undefined && { losesResponses: true }),
     };
     const walks = new Walks({ seed: options.seed ?? 1, bounds, faults, createModel });
+    if (options.onlyWalks && model.protocol.user?.readsTime)
+      throw new UncheckableError('the roles read the clock, and in a walk, messages take no time');
     if (options.onlyWalks) return walkOnly(walks, options);
     return explore(model, faults, options.alternates ? walks : undefined, options);
   });
@@ -299,7 +321,10 @@ async function explore(
       bySurprises,
       isWhole,
     })),
-    caveats: [...(walks?.found ? [] : caveatsOf(model, passes)), ...(counterexample?.story.notes ?? [])],
+    caveats: [
+      ...(walks?.found ? caveatsOfViolation(model) : caveatsOf(model, passes)),
+      ...(counterexample?.story.notes ?? []),
+    ],
     nodeStates: model.nodes.size,
     nodeSteps: model.nodes.steps,
     found,
@@ -327,7 +352,7 @@ async function counterexampleOf(
     if (isOver()) overMs ??= realClock.now();
     return overMs !== undefined && realClock.now() - overMs > SHORTENING_MS_MAX;
   };
-  const events = await shorten(model, eventsOf(found.trail), found.violation, isTooLate);
+  const events = await shorten(model, eventsOf(found.trail), found, isTooLate);
   const story = await replayModel(settings, events);
   if (story.violation === undefined)
     throw new BadProtocolError(

@@ -201,7 +201,8 @@ export class World {
     steps: EventSteps,
   ): Promise<Next | undefined> {
     const woken = await this.after(state, { kind: 'wake', node, seed: event.seed });
-    return woken === undefined || woken instanceof Violation ? woken : this.after(woken, event, steps);
+    if (woken === undefined || woken instanceof Violation) return woken;
+    return this.#checks?.isWithinConstraint(woken) === false ? undefined : this.after(woken, event, steps);
   }
 
   /** Returns the index of a delivery's frame on its link, or -1. */

@@ -60,7 +60,9 @@ export function checkSerializability(
 ): Findings<Anomaly | CycleAnomaly> {
   checkOption(HISTORY, history, 'history');
   checkOptions(OPTIONS, options);
-  return unlessNothingSucceeded(history, findAnomalies(history, options));
+  // An empty transaction shows nothing.
+  const operations = history.operations.filter(({ result }) => !Array.isArray(result) || result.length > 0);
+  return unlessNothingSucceeded({ operations }, findAnomalies(history, options));
 }
 
 function findAnomalies(

@@ -31,6 +31,9 @@ const LINES_MAX = 20;
 const OWN_LINES_MAX = 40;
 const OVERTAKEN =
   'a timer has overtaken a message. If the protocol relies on its timeouts being long enough, set assumes: { timelyMessages: true }';
+const PAUSED =
+  'whenever a node advances its clock here, the others are paused and messages wait. If the protocol relies on its timeouts being long ' +
+  'enough, set assumes: { timelyMessages: true }';
 
 /**
  * Replays events and explains the resulting violation by its causes. If there is no violation, shows the last
@@ -59,6 +62,7 @@ export async function explain(model: ClusterModel, events: readonly WorldEvent[]
   // A user's invariant may read any node, so every action is a possible cause.
   const all = [...new Set([...ranked.slice(0, 1), ...races, ...ranked, ...actions.toReversed()])];
   const notes = [...user.doubts(), ...(races.length > 0 ? [OVERTAKEN] : [])];
+  if (events.some(({ kind }) => kind === 'wake')) notes.push(PAUSED);
   return {
     violation,
     lines: [...linesOf(actions.slice(0, path?.first), all, OWN_LINES_MAX), ...fairLinesOf(recorder, all)],

@@ -110,6 +110,11 @@ export class LivenessCheck {
     return undefined;
   }
 
+  /** Whether some run has missed the goal in a way that might not last. */
+  get hasSuspects(): boolean {
+    return Object.values(this.#suspects).some(({ size }) => size > 0);
+  }
+
   /** What the check could not decide. */
   get notes(): string[] {
     const { name } = this.#goal;

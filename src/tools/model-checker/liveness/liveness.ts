@@ -44,6 +44,10 @@ export class Liveness implements LivenessChecks {
     return run.violation;
   }
 
+  get suspectsDeadlock(): boolean {
+    return this.#checks.rest?.hasSuspects === true;
+  }
+
   /** What the checks could not decide. */
   get notes(): string[] {
     return Object.values(this.#checks).flatMap((check) => check?.notes ?? []);

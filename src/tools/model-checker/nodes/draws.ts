@@ -14,6 +14,9 @@ export const BRANCHING = { sizeMax: 8, perTurnMax: 4 } as const;
 /** Later draws of a turn vary, so that a loop that rejects some numbers ends. */
 const CONSTANTS_PER_TURN_MAX = 32;
 
+/** Events with the same seed draw the same integers from ranges up to this size, in which real draws repeat too. */
+const REPEATING_SIZE_MAX = 1024;
+
 /** In a user's protocol, a draw from at least this many integers is an id. */
 const ID_SIZE_MIN = 2 ** 20;
 /** Each draw of an id uses another block of this many integers, in which every start of every node has its own. */
@@ -32,10 +35,11 @@ export class Draws {
   branching: Draw[] = [];
   /** Whether that event has made any other draw. */
   hasFixed = false;
-  /** The number of ids drawn since the start, which is part of the node's state. */
+  /** The number of ids and other unique numbers drawn since the start, which is part of the node's state. */
   ids = 0;
   #offsets: readonly number[] = [];
   readonly #node: number;
+  readonly #starts: number;
   #seed: number | undefined;
   /** Created by the first draw of an event that has a seed. */
   #seeded: Random | undefined;
@@ -43,9 +47,10 @@ export class Draws {
 
   constructor(node: number, nodes: number, starts: number, hasIds: boolean) {
     this.#node = node;
+    this.#starts = starts;
     const constant = starts * nodes + node;
     this.random = {
-      next: () => this.#fixed()?.next() ?? node / nodes,
+      next: () => (this.#fresh() ?? this.#fixed())?.next() ?? node / nodes,
       integer: (min, max) =>
         hasIds && max - min + 1 >= ID_SIZE_MIN
           ? this.#id(min, max, constant)
@@ -75,6 +80,8 @@ export class Draws {
   #integer(min: number, max: number, constant: number): number {
     const size = max - min + 1;
     if (size <= 1) return max;
+    const fresh = size > REPEATING_SIZE_MAX ? this.#fresh() : undefined;
+    if (fresh !== undefined) return fresh.integer(min, max);
     if (size > BRANCHING.sizeMax || this.#turn.branched === BRANCHING.perTurnMax)
       return this.#fixed()?.integer(min, max) ?? min + constant;
     this.#turn.branched += 1;
@@ -87,6 +94,13 @@ export class Draws {
     const value = min + ((constant + (this.#offsets[this.branching.length] ?? 0)) % size);
     this.branching.push({ size, value });
     return value;
+  }
+
+  /** If the event has a seed, returns a source that no other draw has used. */
+  #fresh(): Random | undefined {
+    if (this.#seed === undefined) return undefined;
+    this.hasFixed = true;
+    return derivedRandom(this.#seed, 'fresh', this.#node, this.#starts, this.ids++);
   }
 
   /** Counts a draw that does not branch. Returns the source to use instead of the constant, if any. */

@@ -6,12 +6,12 @@ import type { ActorSelection, ActorView } from '../../../../actors/core/inspecti
 import { viewOfRecords } from '../../../../actors/storage/memory-journal.ts';
 import { SortedRecords } from '../../../../actors/storage/sorted-records.ts';
 import { type Summary, summaryOf } from '../../simulation/search/number-order.ts';
-import { BadProtocolError } from '../../simulation/user-protocol/mistakes.ts';
 import type { Claim, ClaimCollector } from '../claims.ts';
 import type { FactSets } from '../facts.ts';
 import type { Frames } from '../frames.ts';
 import { Interned } from '../interned.ts';
 import type { LoadNode, ProtocolModel } from '../protocol-model.ts';
+import { UncheckableError } from '../user-protocol/uncheckable.ts';
 import type { Coverage, RolePart } from './coverage.ts';
 import type { Draw } from './draws.ts';
 import { type DiskImage, Identities, identityOfImage, type StateDescription } from './identity.ts';
@@ -326,7 +326,7 @@ export class NodeStates {
     this.#take(run);
     if (user === undefined || this.#states.is(this.#identify(run, state.origin!).identity, state.number))
       return run;
-    throw new BadProtocolError(
+    throw new UncheckableError(
       isShifted
         ? `node ${state.node} reached another state when the same events occurred later. List every field that holds a time ` +
             'in `times`, and use -Infinity or undefined instead of 0 for no time. Or omit `times`'

@@ -62,6 +62,8 @@ export interface SearchProgress {
 export interface Finding {
   readonly violation: Violation;
   readonly trail: Trail;
+  /** A rule that the run has obeyed, and that a shortened one must obey too. */
+  readonly allows?: (state: WorldState, event: WorldEvent) => boolean;
 }
 
 /** The result of a search, which changes while the search runs. */

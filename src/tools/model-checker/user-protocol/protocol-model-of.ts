@@ -38,6 +38,7 @@ import { ClientOperations } from './client-operations.ts';
 import { RealTimerWatch } from './real-timers.ts';
 import { StateCopies } from './state-copies.ts';
 import { UntrackedError } from './tracked.ts';
+import { UncheckableError } from './uncheckable.ts';
 
 /** For each bound, the faults of the simulator that have the same effect. */
 const FAULTS = {
@@ -108,6 +109,7 @@ class UserProtocol implements UserProtocolModel {
   readonly #code = new CodeNotes();
   readonly #states: ClusterStates;
   #realTimer: string | undefined;
+  #callbackError: UncheckableError | undefined;
   #hasAskedForTime = false;
   readonly readsTime: boolean;
   hasAllOperations = true;
@@ -181,6 +183,11 @@ class UserProtocol implements UserProtocolModel {
 
   /** Returns an environment that notes whether the program depends on time. */
   #watched({ random, clock: { now }, ...rest }: ProgramContext): ProgramContext {
+    const rejectTimer = (): never => {
+      const problem = 'the model checker cannot compare callbacks. Use `after` or a delayed `raise`';
+      this.#callbackError = new UncheckableError(located(userLocationOf(new Error()), problem));
+      throw this.#callbackError;
+    };
     const clock = { now, soon: rejectTimer, after: rejectTimer };
     this.#copies.declare({ random, clock });
     // States must differ by their time from the start, and not only after a role has first read the clock.
@@ -203,6 +210,8 @@ class UserProtocol implements UserProtocolModel {
     using unseeded = new UnseededWatch();
     using timers = new RealTimerWatch();
     code();
+    // The node takes an error in an action for a failure of the role.
+    if (this.#callbackError !== undefined) throw this.#callbackError;
     if (this.#hasAskedForTime && !this.readsTime) throw new UntrackedError('time');
     this.#realTimer ??= timers.found;
     if (unseeded.found !== undefined) throw new BadProtocolError(unseeded.found);
@@ -268,13 +277,4 @@ class UserProtocol implements UserProtocolModel {
         : []),
     ];
   }
-}
-
-function rejectTimer(): never {
-  throw new BadProtocolError(
-    located(
-      userLocationOf(new Error()),
-      'the model checker cannot compare callbacks. Use `after` or a delayed `raise`',
-    ),
-  );
 }

@@ -2,9 +2,9 @@ import { types } from 'node:util';
 import type { NodeState } from '../../../../actors/core/node.ts';
 import type { ProgramContext } from '../../../../actors/core/program.ts';
 import { classNameOf, isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { BadProtocolError } from '../../simulation/user-protocol/mistakes.ts';
 import { roundedMs } from '../nodes/identity.ts';
 import type { StateCopy } from '../protocol-model.ts';
+import { UncheckableError } from './uncheckable.ts';
 
 /** Copies the states of a user's nodes, and rejects the values that may hide state from a comparison. */
 export class StateCopies {
@@ -105,8 +105,8 @@ function hasSymbolKey(value: object): boolean {
   );
 }
 
-function incomparable(path: string, problem: string): BadProtocolError {
-  return new BadProtocolError(
+function incomparable(path: string, problem: string): UncheckableError {
+  return new UncheckableError(
     `${path} ${problem}, so states cannot be compared. Use plain objects, arrays, maps, sets, dates and bytes`,
   );
 }

@@ -9,7 +9,7 @@ import type { WorldEvent } from '../world-events.ts';
 import { NO_COUNTS, requestsOf, type WorldState } from '../world-state.ts';
 import { hasChanged } from './cells.ts';
 import type { Mood } from './temperaments.ts';
-import { type Option, type Position, type Sending, type Terrain, Weights } from './weights.ts';
+import { isAllowed, type Option, type Position, type Sending, type Terrain, Weights } from './weights.ts';
 
 /** The probability that a walk ends at each event after the last response. */
 const END_WHEN_ANSWERED = 0.2;
@@ -44,12 +44,14 @@ export async function walk(
     const next = types.isPromise(after) ? await after : after;
     if (next === undefined) continue;
     const trail = { before: position.trail, event, depth: position.depth + 1 };
-    if (next instanceof Violation) return { violation: next, trail };
+    if (next instanceof Violation)
+      return { violation: next, trail, allows: isAllowed.bind(undefined, terrain) };
     if (model.checks?.isWithinConstraint(next) === false) break;
     position = positionAfter(position, option, trail, next);
     noteEffect(terrain, option, state, position);
     onEvent(position, state);
   }
+  model.protocol.user?.checkRecipients();
   return undefined;
 }
 

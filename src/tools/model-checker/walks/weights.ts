@@ -5,7 +5,7 @@ import type { NodeState } from '../nodes/node-states.ts';
 import type { PossibleFaults } from '../protocol-model.ts';
 import type { Bounds } from '../search/bounds.ts';
 import type { Trail } from '../search/search.ts';
-import type { Link, WorldEvent } from '../world-events.ts';
+import { advancesTime, type Link, type WorldEvent } from '../world-events.ts';
 import { busyLinks, isQuiet, requestsOf, type WorldState } from '../world-state.ts';
 import type { Mood } from './temperaments.ts';
 
@@ -78,6 +78,11 @@ const JUST_CHANGED = 15;
 /** The weight of a loss on an ordered link, for each frame that waits there. */
 const LOSS = 0.01;
 
+/** Unless messages may be delayed, neither a node's timer nor a client's overtakes them. */
+export function isAllowed({ faults }: Terrain, state: WorldState, event: WorldEvent): boolean {
+  return faults.delays || !(advancesTime(event) || event.kind === 'retry') || isQuiet(state);
+}
+
 /** The weights of events during one phase of a walk. */
 export class Weights {
   readonly #terrain: Terrain;
@@ -102,7 +107,7 @@ export class Weights {
     this.#addTimers(options, state);
     this.#addRequests(options, state);
     this.#addCrashes(options, position);
-    return options;
+    return options.filter(({ event }) => isAllowed(this.#terrain, state, event));
   }
 
   #addFrames(options: Option[], { state, sendings, depth }: Position, { from, to }: Link): void {
@@ -142,7 +147,6 @@ export class Weights {
   #addTimers(options: Option[], state: WorldState): void {
     const { model, faults } = this.#terrain;
     const { timer } = this.#mood;
-    if (!faults.delays && !isQuiet(state)) return;
     const timed = state.nodes.filter(({ nextTimerMs }) => Number.isFinite(nextTimerMs));
     for (const node of timed)
       options.push(
@@ -152,7 +156,7 @@ export class Weights {
   }
 
   #addRequests(options: Option[], state: WorldState): void {
-    const { model, bounds, faults } = this.#terrain;
+    const { model, bounds } = this.#terrain;
     const { request } = this.#mood;
     const open = requestsOf(state);
     const operation = model.world.clients.next(state.clients);
@@ -163,7 +167,7 @@ export class Weights {
         if (of?.includes(node.node) ?? node.isLeading)
           options.push(this.#optionOf({ kind: 'ask', operation, node: node.index }, node, weight));
     }
-    if (bounds.retries === 0 || (!faults.delays && !isQuiet(state))) return;
+    if (bounds.retries === 0) return;
     for (const { operation, to } of open)
       options.push(
         this.#optionOf({ kind: 'retry', operation, node: to }, state.nodes[to]!, request * REPEATED),

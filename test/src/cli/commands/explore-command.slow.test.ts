@@ -93,6 +93,17 @@ describe('synod explore', () => {
     expect((await ended(child)).status).to.equal(130);
   });
 
+  it('rejects more operations than the protocol lists', async () => {
+    const { status, stderr } = await workplace.run([
+      'explore',
+      '--protocol',
+      moduleOf('lazy-register'),
+      '--operations',
+      '6',
+    ]);
+    expect([status, stderr.includes('the number that the protocol lists')]).to.deep.equal([2, true]);
+  });
+
   it('rejects a node count that is out of range', async () => {
     const { status, stderr } = await workplace.run(['explore', '--nodes', '6']);
     expect(stderr).to.equal('synod: --nodes must be an integer from 1 to 5, not "6"\n');

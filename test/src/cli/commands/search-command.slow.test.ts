@@ -115,6 +115,12 @@ describe('synod search', () => {
       expect(readFileSync(file, 'utf8')).to.match(/^\{"trace"/);
     });
 
+    it('fails if a walk reaches a mistake in the protocol', async () => {
+      const module = moduleWith('{}', `${IS_WHOLE} || 'broken'`);
+      const { status, stderr } = await workplace.run(['search', '--protocol', module, '--until', '1h']);
+      expect([status, stderr.includes('whole')]).to.deep.equal([2, true]);
+    });
+
     it('says why it takes no walks, and still runs the simulations', async () => {
       const module = moduleWith('{ call() {} }', IS_WHOLE);
       const { stdout } = await workplace.run(['search', '--protocol', module, '--until', '5s']);

@@ -144,6 +144,13 @@ describe('reading and writing histories', () => {
           reason: 'no operation succeeded',
         });
   });
+
+  it('has no verdict if its only successful transaction is empty', () => {
+    const text = ['invoke', 'ok']
+      .map((type) => `{:process 0, :type :${type}, :f :txn, :value []}`)
+      .join('\n');
+    expect(checkSerializability(readHistory('a.edn', text)).verdict).to.equal('unknown');
+  });
 });
 
 const asKv = (history: History) => checkLinearizability(history, 'kv');

@@ -194,8 +194,11 @@ describe('deadlockFree', () => {
     );
   });
 
-  it('notes an undecided run', async () => {
-    const { caveats } = await explore(define({ on: { go: does(({ random }) => random.integer(0, 1)) } }));
+  it('is undecided if no run has a response, and the fair run cannot tell why', async () => {
+    const { caveats, undecided } = await explore(
+      define({ on: { go: does(({ random }) => random.integer(0, 1)) } }),
+    );
+    expect(undecided).to.include('no run had a response to go');
     expect(caveats.join()).to.include('"deadlock" is undecided');
   });
 

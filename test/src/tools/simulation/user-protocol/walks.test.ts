@@ -7,9 +7,12 @@ import {
   type ProtocolDefinition,
   replayModel,
 } from 'synod/simulation';
+import { createMachine } from 'xstate';
 import { traceModel } from '../../../../../src/tools/model-checker/explore.ts';
+import { rejectionOf } from '../../../../errors.ts';
 import type { Any } from '../../../durable/functions/harness.ts';
 import { does, store } from './classics.ts';
+import { protocolOf } from './given-program.ts';
 import { counts, define, every, explore, go, ok } from './verdicts.ts';
 
 const EVENTS_MAX = 30_000;
@@ -82,6 +85,52 @@ describe('random walks', () => {
     const protocol = define({ on: { go: toss } }, below(90));
     expect((await explore(protocol)).found).to.equal(undefined);
     expect((await walk(protocol)).found!.story.lines.at(-1)).to.match(/peer sets n: \d+ → 9\d/);
+  });
+
+  it('draw different nonces in different events', async () => {
+    const draw = does((self, event) => {
+      const nonces = [self.random.next(), self.random.integer(0, 999_999)];
+      return [
+        Object.assign(self, { n: Number(nonces.some((nonce) => self.nonces?.includes(nonce))), nonces }),
+        ok(event),
+      ];
+    });
+    expect(
+      await isViolated(define({ on: { go: draw } }, { operations: [go(), go()], ...below(1) })),
+    ).to.equal(false);
+  });
+
+  for (const [title, use] of Object.entries({
+    'read the clock': (clock: Any) => clock.now(),
+    'set callbacks': (clock: Any) => clock.after(10, () => {}),
+  }))
+    it(`leave roles that ${title} to the simulations of a search`, async () => {
+      const protocol = protocolOf((context) => ({
+        roles: { peer: createMachine({ on: { go: does(() => void use(context.clock)) } }) },
+        start: [{ role: 'peer' }],
+      }));
+      const { found, undecided } = await walk(protocol);
+      expect([found, typeof undecided]).to.deep.equal([undefined, 'string']);
+    });
+
+  it('leave a protocol without operations to the simulations of a search', async () => {
+    const { undecided } = await walk(define({ on: responding }, { operations: undefined as never }));
+    expect(undecided).to.match(/^operations: /);
+  });
+
+  it('reject a mistake in the protocol', async () => {
+    const protocol = define({ on: { go: does(() => send('9/peer', { type: 'go' })) } }, below(1));
+    expect(await rejectionOf(walk(protocol))).to.include({ code: 'SYNOD_BAD_PROTOCOL' });
+  });
+
+  it('are not shortened to a run in which a timer overtakes a message that cannot be delayed', async () => {
+    const go = does(() => send('1/peer', { type: 'ping' }));
+    const states = {
+      idle: { on: { go: { target: 'asked', ...go } } },
+      asked: { after: { 100: does((self) => ++self.n) } },
+    };
+    const { found } = await walk(define({ initial: 'idle', states }, below(1)));
+    expect(found!.events.map(({ kind }) => kind)).to.deep.equal(['ask', 'deliver', 'pass']);
   });
 
   for (const [title, changes] of Object.entries<Partial<ProtocolDefinition>>({
