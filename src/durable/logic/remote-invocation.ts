@@ -7,7 +7,6 @@ import {
   ActorEndedError,
   ActorFailedError,
   CancelledError,
-  isFailureToStore,
   NoSuchActorError,
   UnhandledRequestError,
 } from './actor-errors.ts';
@@ -88,6 +87,9 @@ const unsubscribes = new WeakMap<AnyActorRef, () => void>();
  * - `SYNOD_ACTOR_ENDED`: the receiver reached a final state or was stopped before it replied.
  * - `SYNOD_ACTOR_FAILED`: the request made the receiver throw, or the receiver failed permanently.
  * - `SYNOD_UNHANDLED_REQUEST`: the receiver has no transition for the event in its current state.
+ *
+ * If the receiver accepts the request and then cannot store a value, such as its reply, the waiting actor fails, and
+ * `onError` does not run.
  *
  * @typeParam Target The receiver's machine or a union of its events, which declare their replies with `Reply`.
  * @typeParam Type The type of `input.event`. Defaults to all events that declare a reply.
@@ -237,7 +239,7 @@ function beginLocally(self: AnyActorRef, state: State, { to, event }: Input): St
 
 function settle(self: AnyActorRef, state: State, response: Response, success: 'reply' | 'done'): State {
   const { kind, value } = response;
-  if (success === 'done' && !state.isCancelled && failsWaiter(self, response, state.target!)) return state;
+  if (!state.isCancelled && failsWaiter(self, response, state.target!)) return state;
   // An actor that has finished keeps no watchers.
   if (kind !== 'done' && kind !== 'cancelled') release(self, state, false);
   if (kind === success) return { status: 'done', output: value, error: undefined };
@@ -245,10 +247,12 @@ function settle(self: AnyActorRef, state: State, response: Response, success: 'r
 }
 
 /** Fails the waiting actor if its target could not store a value, because a fallback could repeat the work. Returns whether it does. */
-function failsWaiter(self: AnyActorRef, { kind, value }: Response, target: ActorKey): boolean {
+function failsWaiter(self: AnyActorRef, { kind, value, isUnstored }: Response, target: ActorKey): boolean {
   const gate = gates.get(self.system);
-  if (gate === undefined || kind !== 'failed' || !isFailureToStore(value)) return false;
-  gate.functions.failMacrostep(new ActorFailedError(describe(target), value));
+  if (gate === undefined || !isUnstored) return false;
+  gate.functions.failMacrostep(
+    kind === 'failed' ? new ActorFailedError(describe(target), value) : (value as Error),
+  );
   return true;
 }
 

@@ -4,6 +4,7 @@ import { checkOption, type Rule } from '../../../actors/support/options.ts';
 import { type ActorKey, isInvocationPath, keyOf, type Watcher } from '../messages/addresses.ts';
 import type { EndOperation, EventOperation, NoResponse } from '../messages/operations/event.ts';
 import { isEvent, type Operation } from '../messages/operations.ts';
+import { isFailureToStore } from './actor-errors.ts';
 import type { ReplyOf } from './reply-types.ts';
 import { checkNotInBody } from './steps/scope.ts';
 
@@ -24,6 +25,8 @@ export interface Response extends EventObject {
   readonly kind: 'reply' | 'replyWithError' | 'done' | 'cancelled' | NoResponse;
   /** The reply, the output or the error. */
   readonly value: unknown;
+  /** Set if the awaited work may have succeeded, but a value could not be stored. `value` is that error. */
+  readonly isUnstored?: true;
 }
 
 /** The rule for an event that is passed to another actor. */
@@ -134,10 +137,13 @@ export function requesterOf(operation: Operation): Watcher | undefined {
   return operation.kind === 'post' || operation.kind === 'ask' ? operation.requester : undefined;
 }
 
-/** Returns the operation that rejects a request, or undefined if the operation is not a request. */
+/**
+ * Returns the operation that rejects a request, or undefined if the operation is not a request.
+ * @param reason Undefined if the receiver has failed, and keeps the request for its retry.
+ */
 export function rejectionOf(
   operation: Operation,
-  reason: NoResponse,
+  reason: NoResponse | undefined,
   error?: Uint8Array,
 ): EndOperation | undefined {
   const requester = requesterOf(operation);
@@ -150,5 +156,11 @@ export function rejectionOf(
 /** Converts the notification of a watcher to a response. A stopped actor is `done` without an output. */
 export function responseOf({ kind, data, reason, isCancelled }: EndOperation, value: unknown): Response {
   const end = kind === 'error' ? 'failed' : data === undefined ? 'stopped' : 'done';
-  return { type: RESPONSE, kind: isCancelled ? 'cancelled' : (reason ?? end), value };
+  const isUnstored = end === 'failed' && reason === undefined && isFailureToStore(value);
+  return {
+    type: RESPONSE,
+    kind: isCancelled ? 'cancelled' : (reason ?? end),
+    value,
+    ...(isUnstored && { isUnstored }),
+  };
 }

@@ -182,7 +182,13 @@ export function reportOfSent(
     if (!isInvocationPath(path))
       return report('unsent', data.tryPack({ type: event.type.slice(0, TYPE_LENGTH_MAX) })!);
     // The invocation would otherwise wait forever for this reply.
-    const rejection: Response = { type: RESPONSE, kind: 'replyWithError', value: error };
+    const isUnstored = (event as Response).kind === 'reply';
+    const rejection: Response = {
+      type: RESPONSE,
+      kind: 'replyWithError',
+      value: error,
+      ...(isUnstored && { isUnstored }),
+    };
     return report('sent', data.tryPack(rejection)!);
   }
 }

@@ -53,7 +53,7 @@ export interface EndOperation extends Addressed {
   readonly data: Uint8Array | undefined;
   readonly path: ChildPath;
   readonly watched: ActorKey;
-  /** Set only for invocations. */
+  /** Set only for invocations. Absent if the watched actor has failed, but can still respond after a retry. */
   readonly reason?: NoResponse | undefined;
   /** Set if the actor is a function that has ended by its cancellation. */
   readonly isCancelled?: true | undefined;

@@ -13,7 +13,7 @@ import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
-import { endRetry, isKeptForRetry } from '../mailboxes/retries.ts';
+import { endRetry, hasOriginalOf, isKeptForRetry } from '../mailboxes/retries.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import { snapshotReplyOf } from '../responses/stored-replies.ts';
@@ -161,7 +161,9 @@ export class Runner {
       operation.kind === 'send' && !hasCaller ? { ...operation, kind: 'post' } : operation;
     if (reason !== 'ended' || !isCancel(operation)) notices.deadLetter(letter, reason);
     const error = reason === 'failed' ? actor!.record!.error : undefined;
-    if (reason !== 'full' && reason !== 'rejected') watchers.rejectRequest(operation, reason, error);
+    const mayStillReply = reason === 'failed' && hasOriginalOf(actor!, operation);
+    if (reason !== 'full' && reason !== 'rejected')
+      watchers.rejectRequest(operation, mayStillReply ? undefined : reason, error);
     watchers.freeKey(operation);
   }
 

@@ -3,7 +3,6 @@ import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventOfOperation, isCancel } from '../../data/event-type.ts';
 import { recoverFormat4Failure } from '../../data/migrations/format-4-actors.ts';
 import type { Retry } from '../../data/stored-entry.ts';
-import { isFailureToStore } from '../../logic/actor-errors.ts';
 import { isResponse, requesterOf } from '../../logic/responses.ts';
 import { isRejection } from '../../logic/retry/attempt.ts';
 import { isInvocationPath, keyOf, namesOf, uniqueName } from '../../messages/addresses.ts';
@@ -42,6 +41,17 @@ export function isKeptForRetry({ operation, caller }: Pick<Entry, 'operation' | 
   if (operation.kind === 'outcome') return !isRejection(eventOfOperation(operation));
   // An actor whose request is rejected sends it again when it is retried itself. A cancellation is sent only once.
   return operation.kind !== 'post' || operation.requester === undefined || isCancel(operation);
+}
+
+/** Returns whether an operation repeats a request that a failed actor has processed, or keeps for its retry. */
+export function hasOriginalOf(actor: ManagedActor, operation: Operation): boolean {
+  const requester = requesterOf(operation);
+  if (requester === undefined) return false;
+  if (actor.hasWatcher(requester)) return true;
+  const { failedOperation } = actor.record!;
+  const kept = failedOperation && requesterOf(failedOperation);
+  if (kept === undefined || kept.path[0] !== requester.path[0]) return false;
+  return uniqueName(keyOf(kept)) === uniqueName(keyOf(requester));
 }
 
 function isAwaitedResponse(operation: Operation): operation is Response {
@@ -104,10 +114,9 @@ export function beginRetry(
   const responses = [...selectResponses(actor, [...heldResponses, ...keptResponses])];
   const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
   const later = responses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
-  // The callee's work may have succeeded. Without its output, an overdue deadline could compensate for that work.
-  const hasOutput =
-    later !== undefined && isEnd(later) && (later.isCancelled || !isProvisional(actor, later));
-  if (!isSkipping && !hasOutput && isReplaceable && awaitsUnstoredOutput(actor, failedOperation))
+  // The awaited work may have succeeded. Without all its results, an overdue deadline could compensate for that work.
+  const needsResults = !isSkipping && isReplaceable && reportsUnstored(failedOperation);
+  if (needsResults && (!isResult(later) || responses.some(reportsUnstored)))
     return { kind: 'failed', error: record.error };
   const failed = later ?? failedOperation;
   if (record.snapshot === undefined && failed === undefined) return { kind: 'noInput' };
@@ -130,20 +139,45 @@ export function beginRetry(
   watchers.reopenKeys(actor, [repeated, ...kept.map(({ operation }) => operation)]);
   // The failure has added this link, but older data lacks it.
   if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
-  releaseResponses(
-    services,
-    actor,
-    keptResponses,
-    responses.filter((response) => response !== later),
-  );
+  const others = responses.filter((response) => response !== later);
+  releaseResponses(services, actor, keptResponses, replaceUnstored(mailboxes, actor, kept, others));
   actor.mailbox.noteProcessed(entry);
   clearFailure(directory, actor);
   return undefined;
 }
 
-function awaitsUnstoredOutput(actor: ManagedActor, failed: EndOperation): boolean {
-  if (failed.kind !== 'error' || linkOf(actor, failed.path)?.isForOutput !== true) return false;
-  return isFailureToStore(Object(eventOfOperation(failed)).value);
+/** Returns whether an operation tells an invocation that its target has failed because it could not store a value. */
+function reportsUnstored(operation: Operation): operation is EndOperation {
+  return operation.kind === 'error' && Object(eventOfOperation(operation)).isUnstored === true;
+}
+
+/** Returns whether a response is a reply, or the end of an actor that has neither failed nor been deleted. */
+function isResult(response: Response | undefined): boolean {
+  if (response === undefined) return false;
+  if (!isEnd(response) || response.isCancelled) return true;
+  return response.kind === 'done' && response.data !== undefined;
+}
+
+/**
+ * Moves each result into the entry that has reported it as unstored, so that it precedes the timers that have become
+ * due since. Returns the other responses.
+ */
+function replaceUnstored(
+  mailboxes: Mailboxes,
+  actor: ManagedActor,
+  kept: readonly Entry[],
+  responses: readonly Response[],
+): Response[] {
+  const others = new Set(responses);
+  const results = new Map(responses.filter(isResult).map((result) => [result.path[0], result]));
+  for (const entry of kept) {
+    const result = reportsUnstored(entry.operation) ? results.get(entry.operation.path[0]) : undefined;
+    if (result === undefined || !others.delete(result)) continue;
+    // The original is about to be removed from the mailbox.
+    actor.mailbox.replace(entry, { ...result });
+    mailboxes.update(entry);
+  }
+  return [...others];
 }
 
 /** Returns the reply to the retry of an actor that has not failed. */

@@ -73,8 +73,8 @@ export class Watchers {
       this.#outgoing.set(index, withTrace(this.#outgoing.at(index)!, trace));
   }
 
-  /** Rejects the invocation that sent an operation, if the operation is a request that will not be processed. */
-  rejectRequest(operation: Operation, reason: NoResponse, error: Uint8Array | undefined): void {
+  /** Rejects the invocation that sent an operation, if the operation is a request. See {@link rejectionOf} for `reason`. */
+  rejectRequest(operation: Operation, reason: NoResponse | undefined, error: Uint8Array | undefined): void {
     const rejection = rejectionOf(operation, reason, error);
     if (rejection !== undefined) this.#outgoing.push(rejection);
   }

@@ -173,7 +173,7 @@ export class Supervisor {
       if (restarts) watchers.freeKeyOfThrown(operation);
     }
     // A retried request was rejected when it first failed.
-    if (!isRetry) watchers.rejectRequest(operation, 'failed', error);
+    if (!isRetry) watchers.rejectRequest(operation, restarts ? 'failed' : undefined, error);
   }
 
   #scheduleRestart(actor: ManagedActor, nowMs: number): void {

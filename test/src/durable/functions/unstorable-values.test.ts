@@ -4,9 +4,12 @@ import {
   actorOf,
   fromJob,
   fromOutput,
+  fromRequest,
   fromSteps,
   idempotencyKey,
+  reply,
   startActor,
+  watch,
   withRetry,
 } from '../../../../src/durable/logic/index.ts';
 import { createTestSystem } from '../../../../src/durable/testing/index.ts';
@@ -161,6 +164,252 @@ describe('a callee whose result cannot be stored', () => {
     await system.advance(1000);
     await actor.retry();
     expect((await actor.getSnapshot()).value).to.equal('paid');
+  });
+});
+
+describe('an actor that waits for a value that cannot be stored', () => {
+  const FALLBACK = 'fallback';
+  /** Each receiver passes the result of `ship` to the sender of a request. */
+  const receivers: Record<string, (ship: () => unknown) => Any> = {
+    'the result of a step': (ship) =>
+      fromSteps(async ({ receive, step, reply }: Any) => {
+        const request = await receive('order', { type: 'ship' });
+        await reply('answer', request, await step('ship', ship));
+      }),
+    'the reply of a function': (ship) =>
+      fromSteps(async ({ receive, step, reply, replyWithError }: Any) => {
+        const request = await receive('order', { type: 'ship' });
+        try {
+          await step('ship', () => {});
+          await reply('answer', request, ship());
+        } catch (error) {
+          await replyWithError('refusal', request, error);
+        }
+      }),
+    'the reply of a statechart': (ship) =>
+      createMachine({ on: { ship: { actions: ({ event }) => reply(event, ship()) } } }),
+  };
+  const requests: Body = async ({ start, request, sleep }) => {
+    const to = await start('open', 'warehouse', { id: '1' });
+    const shipped = request('ship', to, { type: 'ship' }).catch(() => FALLBACK);
+    return Promise.race([shipped, sleep('deadline', 1000).then(() => FALLBACK)]);
+  };
+
+  /** Runs `body` against the machine `warehouse`, whose value cannot be stored until `fix` is called. */
+  async function waiting(body: Body, create: (ship: () => unknown) => Any, options: object = {}) {
+    let result: unknown = new Money();
+    const run = await started(body, { machines: { warehouse: create(() => result) }, ...options });
+    await run.system.advance(60_000);
+    const fix = (): void => {
+      result = 900;
+    };
+    return { ...run, fix, status: async () => (await run.actor.describe()).status };
+  }
+
+  for (const [title, receiver] of Object.entries(receivers)) {
+    it(`fails without its fallback until the receiver of its request has replied, if the value is ${title}`, async () => {
+      const { system, actor, status, fix, output } = await waiting(requests, receiver);
+      expect(await status()).to.equal('error');
+      await system.crash();
+      fix();
+      expect(await codeOf(actor.retry())).to.equal('SYNOD_ACTOR_FAILED');
+      await system.get('warehouse', '1').retry();
+      await system.advance(1000);
+      await actor.retry();
+      expect(await output()).to.equal(900);
+    });
+
+    it(`can only skip its request once the receiver is deleted, if the value is ${title}`, async () => {
+      const { system, actor, output } = await waiting(requests, receiver);
+      await system.get('warehouse', '1').delete();
+      await system.advance(0);
+      expect(await codeOf(actor.retry())).to.equal('SYNOD_ACTOR_FAILED');
+      await actor.retry({ skip: true });
+      expect(await output()).to.equal(undefined);
+    });
+
+    it(`receives a rejection if it is outside the system, and the value is ${title}`, async () => {
+      const { system } = await waiting(() => {}, receiver);
+      const warehouse = await system.start('warehouse', { id: '1' });
+      expect(await codeOf(warehouse.request({ type: 'ship' }))).to.equal('SYNOD_DATA_LOSS');
+    });
+  }
+
+  it('fails without `onError` if it is a statechart that has sent a request', async () => {
+    const order = createMachine({
+      initial: 'shipping',
+      states: {
+        shipping: {
+          invoke: {
+            src: fromRequest(),
+            input: ({ self }) => ({
+              to: startActor(self, 'warehouse', { id: '1' }),
+              event: { type: 'ship' },
+            }),
+            onDone: 'shipped',
+            onError: FALLBACK,
+          },
+          after: { 500: FALLBACK },
+        },
+        shipped: {},
+        [FALLBACK]: {},
+      },
+    });
+    let result: unknown = new Money();
+    const machines = { order, warehouse: receivers['the result of a step']!(() => result) };
+    const { system } = await started(() => {}, {
+      machines,
+      supervision: { restartsMax: 3, backOffMs: 1000 },
+    });
+    const actor = await system.start('order', { id: '1' });
+    await system.advance(60_000);
+    expect(await actor.describe()).to.include({ status: 'error', value: 'shipping' });
+    result = 900;
+    for (const _ of ['warehouse', 'order']) {
+      await system.retry({ status: 'error' });
+      await system.advance(1000);
+    }
+    expect((await actor.getSnapshot()).value).to.equal('shipped');
+  });
+
+  for (const [title, answer] of Object.entries({
+    'keeps that request for its own retry': { actions: ({ event }: Any) => reply(event, new Money()) },
+    'has processed that request since': { target: '.shipping' },
+  }))
+    it(`fails without \`onError\` if its retry repeats a request, and the failed receiver ${title}`, async () => {
+      let isFixed = false;
+      const book = (): true => isFixed || fails('unknown currency')();
+      const order = createMachine({
+        initial: 'shipping',
+        states: {
+          shipping: {
+            invoke: {
+              src: fromRequest(),
+              input: ({ self }) => ({ to: actorOf(self, 'warehouse', '1'), event: { type: 'ship' } }),
+              onError: FALLBACK,
+            },
+            on: { book: { actions: book } },
+          },
+          [FALLBACK]: {},
+        },
+      });
+      const warehouse = createMachine({
+        initial: 'open',
+        on: { ship: { guard: book, ...answer } },
+        states: { open: {}, shipping: { invoke: { src: fromPromise(async () => new Money()) } } },
+      });
+      const { system } = await started(() => {}, { machines: { order, warehouse } });
+      const receiver = await system.start('warehouse', { id: '1' });
+      await receiver.pause();
+      const actor = await system.start('order', { id: '1' });
+      await actor.send({ type: 'book' });
+      await receiver.resume();
+      await system.advance(1000);
+      isFixed = true;
+      for (const failed of [receiver, actor]) {
+        await failed.retry().catch(() => {});
+        await system.advance(1000);
+      }
+      const { value, error } = await actor.describe();
+      expect([value, error?.cause.code]).to.deep.equal(['shipping', 'SYNOD_DATA_LOSS']);
+    });
+
+  it('runs its fallback if the receiver had already failed, and so never processes the request', async () => {
+    const { system } = await waiting(requests, receivers['the result of a step']!);
+    const second = await system.start('run', { id: '2' });
+    await system.advance(0);
+    expect(await second.output()).to.equal(FALLBACK);
+  });
+
+  it('runs its fallback if a supervised restart drops the request', async () => {
+    const { output } = await waiting(requests, receivers['the reply of a statechart']!, SUPERVISED);
+    expect(await output()).to.equal(FALLBACK);
+  });
+
+  for (const [title, code, answer] of [
+    [
+      'comes from asynchronous code',
+      'SYNOD_DATA_LOSS',
+      async (event: Any) => reply(await event, new Money()),
+    ],
+    ['is too large', 'SYNOD_RECORD_TOO_LARGE', (event: Any) => reply(event, Buffer.alloc(16 << 20))],
+    ['has a getter that throws', 'SYNOD_DATA_LOSS', (event: Any) => reply(event, UNREADABLE)],
+  ] as const)
+    it(`fails without its fallback if a reply ${title}`, async () => {
+      const receiver = () => createMachine({ on: { ship: { actions: ({ event }) => answer(event) } } });
+      const { system, actor, failures, output } = await waiting(requests, receiver);
+      expect(codesOf(failures)).to.deep.equal([code]);
+      expect(await codeOf(system.get('warehouse', '1').request({ type: 'ship' }))).to.equal(code);
+      await actor.retry({ skip: true });
+      expect(await output()).to.equal(undefined);
+    });
+
+  for (const [title, delayMs] of Object.entries({ before: 0, after: 500 }))
+    it(`fails without its fallback if it has asked for an output ${title} the failure`, async () => {
+      const { system, actor, status, fix, output } = await waiting(
+        async ({ start, output, sleep }) => {
+          const to = await start('open', 'warehouse', { id: '1' });
+          await sleep('delay', delayMs);
+          const shipped = output('ship', to).catch(() => FALLBACK);
+          return Promise.race([shipped, sleep('deadline', 1000).then(() => FALLBACK)]);
+        },
+        (ship) => fromSteps(({ step, sleep }) => sleep('pack', 100).then(() => step('ship', ship))),
+        { supervision: { restartsMax: 3, backOffMs: 1000 } },
+      );
+      expect(await status()).to.equal('error');
+      fix();
+      expect(await codeOf(actor.retry())).to.equal('SYNOD_ACTOR_FAILED');
+      for (const _ of ['warehouse', 'run']) {
+        await system.retry({ status: 'error' });
+        await system.advance(1000);
+      }
+      expect(await output()).to.equal(900);
+    });
+
+  it('stays failed until all such outputs have arrived, and then receives them before its deadline', async () => {
+    const { system, actor, fix, output } = await waiting(async ({ start, output, sleep }) => {
+      const ship = async (id: string) => output('ship', await start('open', 'warehouse', { id }), { id });
+      const shipped = Promise.all([ship('1'), ship('2')]).catch(() => FALLBACK);
+      return Promise.race([shipped, sleep('deadline', 1000).then(() => FALLBACK)]);
+    }, fromJob);
+    fix();
+    for (const id of ['1', '2']) {
+      expect(await codeOf(actor.retry())).to.equal('SYNOD_ACTOR_FAILED');
+      await system.get('warehouse', id).retry();
+      await system.advance(1000);
+    }
+    await actor.retry();
+    expect(await output()).to.deep.equal([900, 900]);
+  });
+
+  for (const [title, child] of Object.entries<Any>({
+    'a step of a function': fromSteps(({ step }) => step('ship', () => new Money())),
+    'the output of a function': fromSteps(async () => new Money()),
+    'the result of a job': fromJob(() => new Money()),
+    'a promise of a statechart': createMachine({ invoke: { src: fromPromise(async () => new Money()) } }),
+  }))
+    it(`fails without \`onError\` if it is a parent, and the value is ${title}`, async () => {
+      const parent = createMachine({
+        initial: 'shipping',
+        states: { shipping: { invoke: { src: child, onError: FALLBACK } }, [FALLBACK]: {} },
+      });
+      const { system } = await started(() => {}, { machines: { parent } });
+      const actor = await system.start('parent', { id: '1' }).catch(() => system.get('parent', '1'));
+      await system.advance(1000);
+      expect((await actor.describe()).status).to.equal('error');
+    });
+
+  it('is notified of the failure if it only watches', async () => {
+    const monitor = createMachine({
+      entry: ({ self }) => watch(self, startActor(self, 'warehouse', { id: '1' })),
+      on: { 'xstate.error.actor.*': { actions: assign({ code: ({ event }: Any) => event.error.code }) } },
+    });
+    const { system } = await started(() => {}, {
+      machines: { monitor, warehouse: fromJob(() => new Money()) },
+    });
+    const actor = await system.start('monitor', { id: '1' });
+    await system.advance(1000);
+    expect((await actor.getSnapshot()).context).to.deep.equal({ code: 'SYNOD_DATA_LOSS' });
   });
 });
 
