@@ -48,7 +48,7 @@ function drawSometimes(random: Random, probability: number, min: number, max: nu
 /** Lets a protocol make progress between its timeouts, for bugs that need several elections or view changes. */
 const patient: Temperament = {
   share: 0.36,
-  branches: 0.85,
+  branches: 0.9,
   cellOf: diskCellOf,
   draw: (random) => ({
     length: drawMagnitude(random, 25, 85),
@@ -59,11 +59,11 @@ const patient: Temperament = {
     crash: drawSometimes(random, 0.2, 0.001, 0.005),
     stale: drawMagnitude(random, 0.01, 0.06),
     decay: drawMagnitude(random, 0.92, 0.965),
-    routine: 0.08,
+    routine: 0.04,
     duplicate: 0,
     variation: 0,
-    phase: drawMagnitude(random, 25, 80),
-    slowNode: drawMagnitude(random, 0.03, 0.3),
+    phase: drawMagnitude(random, 10, 40),
+    slowNode: drawMagnitude(random, 0.15, 0.5),
     slowType: 0.02,
   }),
 };
@@ -71,17 +71,17 @@ const patient: Temperament = {
 /** Reorders the messages of concurrent requests. Without timeouts, nodes have few states, so these walks are cheap. */
 const racing: Temperament = {
   share: 0.4,
-  branches: 0.7,
-  cellOf: changeCellOf,
+  branches: 0.8,
+  cellOf: (state, before) => diskCellOf(state) + changeCellOf(state, before),
   draw: (random) => ({
-    length: drawMagnitude(random, 15, 60),
+    length: drawMagnitude(random, 8, 35),
     seeds: 1,
     nextCrash: 0.03,
     timer: 0,
     request: drawMagnitude(random, 0.3, 1.5),
-    crash: drawSometimes(random, 0.5, 0.003, 0.015),
+    crash: drawSometimes(random, 0.6, 0.01, 0.04),
     stale: 1,
-    decay: drawMagnitude(random, 0.2, 0.7),
+    decay: drawMagnitude(random, 0.4, 0.9),
     routine: 0.02,
     duplicate: 0,
     variation: 0,
