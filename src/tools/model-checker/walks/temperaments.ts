@@ -68,36 +68,42 @@ const patient: Temperament = {
   }),
 };
 
-/** Reorders the messages of concurrent requests. Without timeouts, nodes have few states, so these walks are cheap. */
-const racing: Temperament = {
-  share: 0.4,
-  branches: 0.8,
-  cellOf: (state, before) => diskCellOf(state) + changeCellOf(state, before),
-  draw: (random) => ({
-    length: drawMagnitude(random, 8, 35),
-    seeds: 1,
-    nextCrash: 0.03,
-    timer: 0,
-    request: drawMagnitude(random, 0.3, 1.5),
-    crash: drawSometimes(random, 0.6, 0.01, 0.04),
-    stale: 1,
-    decay: drawMagnitude(random, 0.4, 0.9),
-    routine: 0.02,
-    duplicate: 0,
-    variation: 0,
-    phase: drawMagnitude(random, 5, 40),
-    slowNode: 0,
-    slowType: 0.02,
-  }),
-};
+/**
+ * Reorders the messages of concurrent requests, with at most one other kind of event. Each kind has its own family, because
+ * states after a crash or a timeout would otherwise crowd out the rest.
+ */
+function racing(share: number, drawOthers: (random: Random) => Partial<Mood>): Temperament {
+  return {
+    share,
+    branches: 0.8,
+    cellOf: (state, before) => diskCellOf(state) + changeCellOf(state, before),
+    draw: (random) => ({
+      length: drawMagnitude(random, 8, 35),
+      seeds: 1,
+      nextCrash: 0.03,
+      timer: 0,
+      request: drawMagnitude(random, 0.3, 1.5),
+      crash: 0,
+      stale: 1,
+      decay: drawMagnitude(random, 0.4, 0.9),
+      routine: 0.02,
+      duplicate: 0,
+      variation: 0,
+      phase: drawMagnitude(random, 5, 40),
+      slowNode: 0,
+      slowType: 0.02,
+      ...drawOthers(random),
+    }),
+  };
+}
 
 /** Mixes a few timeouts and crashes into the start of a run. Most steps are then memoized. */
 const brief: Temperament = {
-  share: 0.17,
-  branches: 0.3,
+  share: 0.08,
+  branches: 0,
   cellOf: changeCellOf,
   draw: (random) => ({
-    length: drawMagnitude(random, 10, 28),
+    length: drawMagnitude(random, 8, 17),
     seeds: 1,
     nextCrash: 0.1,
     timer: drawMagnitude(random, 0.1, 0.7),
@@ -116,7 +122,7 @@ const brief: Temperament = {
 
 /** Takes long walks with widely varying weights, and uses every kind of fault. */
 const erratic: Temperament = {
-  share: 0.07,
+  share: 0.1,
   branches: 0.3,
   cellOf: diskCellOf,
   draw: (random) => ({
@@ -137,4 +143,11 @@ const erratic: Temperament = {
   }),
 };
 
-export const TEMPERAMENTS: readonly Temperament[] = [patient, racing, brief, erratic];
+export const TEMPERAMENTS: readonly Temperament[] = [
+  patient,
+  racing(0.1, () => ({})),
+  racing(0.23, (random) => ({ crash: drawMagnitude(random, 0.007, 0.04) })),
+  racing(0.13, (random) => ({ timer: drawMagnitude(random, 0.02, 0.3) })),
+  brief,
+  erratic,
+];
