@@ -159,12 +159,6 @@ export class Execution {
     return [...this.waiting.values()].filter(({ key }) => this.#log.isNew(key));
   }
 
-  /** The calls that have work to do, that are pending or have failed, and that the function has never awaited. */
-  get droppedCalls(): Call[] {
-    const calls = [...this.handledFailures, ...this.failures, ...this.waiting.values()];
-    return calls.filter((call) => hasEffect(call) && !call.promise.isAwaited);
-  }
-
   /**
    * Runs the function until it waits only for steps that have no result. Yields whenever promise jobs must run.
    * @param hidden The keys of results that the function never receives.
@@ -173,6 +167,7 @@ export class Execution {
     this.#isAwake = true;
     if (!this.hasStarted) yield this.#start();
     while (this.end === undefined && this.#passResult(hidden)) yield;
+    if (this.end?.status === 'done') this.#failIfWorkIsDropped();
     if (this.end !== undefined || !this.isBehind) this.published = this.#latest ?? this.published;
     this.#isAwake = false;
   }
@@ -214,16 +209,27 @@ export class Execution {
     const call = (): unknown =>
       captureContext().runInAsyncScope(() => scope.run(this.#scope, definition.run, steps));
     new Promise((resolve) => resolve(call())).then(
-      (output) => end(this.#resultOfReturn(output)),
+      (output) => end({ status: 'done', output }),
       (error) => end({ status: 'error', error: services.explain(error, this.#scope) }),
     );
   }
 
-  /** A return would drop the work that the function has just asked for. After a cancellation, that work still runs. */
-  #resultOfReturn(output: unknown): Result {
-    const dropped = this.droppedCalls.find(({ turn, isReplayed }) => turn === this.turn && !isReplayed);
-    if (dropped === undefined || this.isCancelled) return { status: 'done', output };
-    return { status: 'error', error: new BadStepError(`the ${describeCall(dropped.step)}`, 'unstarted') };
+  /** Turns the function's return into an error if that would abort a call that it has never awaited, or hide its failure. */
+  #failIfWorkIsDropped(): void {
+    for (const call of [...this.handledFailures, ...this.failures, ...this.waiting.values()]) {
+      const problem = this.#problemAtReturn(call);
+      if (problem === undefined) continue;
+      this.#end = { status: 'error', error: new BadStepError(`the ${describeCall(call.step)}`, problem) };
+      return;
+    }
+  }
+
+  #problemAtReturn(call: Call): 'unstarted' | 'unfinished' | 'failed' | undefined {
+    if (!hasEffect(call) || call.promise.isAwaited) return undefined;
+    if (call.turn === this.turn && !call.isReplayed) return 'unstarted';
+    const status = this.#log.get(call.key)?.status;
+    if (status === 'done' || call.promise.isHandled) return undefined;
+    return status === 'error' ? 'failed' : 'unfinished';
   }
 
   #setState(state: unknown): void {

@@ -161,17 +161,11 @@ export class Progress {
   }
 
   #warnOfLostWork(): void {
-    const { lastOvertaken, end, waiting } = this.execution;
+    const { lastOvertaken, waiting } = this.execution;
     if (lastOvertaken !== undefined && waiting.has(lastOvertaken.key)) this.#warn(lastOvertaken, 'overtaken');
-    if (end?.status !== 'done') return;
-    for (const call of this.execution.droppedCalls) {
-      const status = this.#log.get(call.key)?.status;
-      if (status === 'done' || call.promise.isHandled) continue;
-      this.#warn(call, status === 'error' ? 'failed' : 'unfinished');
-    }
   }
 
-  #warn({ step: { kind, name } }: Call, problem: 'overtaken' | 'failed' | 'unfinished'): void {
+  #warn({ step: { kind, name } }: Call, problem: 'overtaken'): void {
     const subject = `the ${kind} '${name}' of the function '${this.#registrar.functionName}'`;
     this.#host.warnOnce(`${problem} ${subject}`, () => new BadStepError(subject, problem));
   }

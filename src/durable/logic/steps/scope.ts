@@ -9,9 +9,9 @@ const PROBLEMS = {
     'awaits something other than its steps, such as a timer, a request or a signal that other code aborts, which a restart could not repeat. Move that work into a step, or use `sleep`',
   unstarted: 'was not awaited, and the function returned before it could start. Await it, or remove the call',
   unfinished:
-    'was not awaited, and was aborted when the function returned. Await it, or call `catch` on its promise if it need not finish',
+    'was not awaited, and the function returned before it had finished. Await its promise before the return, or call `catch` on its promise if it need not finish',
   failed:
-    'has failed, and the function never awaited it. `describe()` shows its error. Await it, or call `catch` on its promise if it may fail',
+    'has failed, and the function never awaited it. `describe()` shows its error. Await its promise before the return, or call `catch` on its promise if it may fail',
   overtaken:
     'is called again while an earlier call is pending, which can still consume an event. If that call has lost a race, abort it with the option `signal`. Otherwise, give each call its own `id`',
   repeated:

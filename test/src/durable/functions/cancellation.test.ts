@@ -326,7 +326,7 @@ describe('`call`', () => {
     it(`${expected === 'end' ? 'keeps' : 'cancels'} its callee in the case "${how}"`, async () => {
       const body: Body = async ({ call, receive }) => {
         const controller = new AbortController();
-        call('part', 'callee', { id: 'c', signal: controller.signal });
+        call('part', 'callee', { id: 'c', signal: controller.signal }).catch(() => {});
         await receive('go', { type: 'go' });
         if (how === 'fails') throw new Error('broken');
         if (how === 'aborts') controller.abort();

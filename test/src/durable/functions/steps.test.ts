@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { fromSteps } from '../../../../src/durable/logic/index.ts';
 import { describeEachSystem, idsOf } from '../operating/systems.ts';
-import { fails, hangs, never, recorder, started } from './harness.ts';
+import { type Any, type Body, fails, hangs, never, recorder, started } from './harness.ts';
 
 describeEachSystem('a durable function', (open) => {
   it('runs each step once across crashes, and names the step that it waits for', async () => {
@@ -258,20 +258,94 @@ describe('the steps of a durable function', () => {
     expect(ran).to.deep.equal(['charge', 'audit']);
   });
 
-  it('warns at its return of the failed and unfinished steps that it has neither awaited nor caught', async () => {
+  it('fails a function that returns while a step that it never awaits is unfinished, until a deploy awaits it', async () => {
+    const keys: string[] = [];
+    const invoice = ({ idempotencyKey }: Any) => (keys.push(idempotencyKey) === 1 ? never() : 'sent');
+    const { system, actor, failures, deploy, output } = await started(async ({ step, sleep }) => {
+      void step('invoice', invoice);
+      await sleep('rest', 1000);
+    });
+    await system.advance(2000);
+    expect(failures.map(({ code }) => code)).to.deep.equal(['SYNOD_BAD_STEP']);
+    expect(failures[0].message).to.contain("the step 'invoice' was not awaited");
+    await deploy(async ({ step, sleep }) => {
+      const sent = step('invoice', invoice);
+      await sleep('rest', 1000);
+      return await sent;
+    });
+    await actor.retry();
+    expect(await output()).to.equal('sent');
+    expect(keys).to.deep.equal([keys[0], keys[0]]);
+  });
+
+  it('fails a function that returns while a step that it never awaits is queued', async () => {
+    const { ran, does } = recorder();
+    const { system, failures } = await started(async ({ step, sleep }) => {
+      step('invoice', never, { id: 1, concurrencyMax: 1 }).catch(() => {});
+      void step('invoice', does('invoice'), { id: 2, concurrencyMax: 1 });
+      await sleep('rest', 1000);
+    });
+    await system.advance(2000);
+    expect(ran).to.deep.equal([]);
+    expect(failures[0].message).to.contain('the function returned before it had finished');
+  });
+
+  for (const rounds of [1, 2])
+    it(`fails a function that returns ${rounds} sleeps after the failure of a step that it never awaits, until a deploy catches it`, async () => {
+      const body =
+        (handle: (promise: Promise<unknown>) => unknown): Body =>
+        async ({ step, sleep }) => {
+          handle(step('invoice', fails('no'), { attemptsMax: 1 }));
+          for (let round = 0; round < rounds; round++) await sleep('rest', 1000);
+          return 'ended';
+        };
+      const { system, actor, failures, deploy, output } = await started(body(() => {}));
+      await system.advance(3000);
+      expect(failures[0].message).to.contain("the step 'invoice' has failed, and the function never awaited");
+      await deploy(body((promise) => promise.catch(() => {})));
+      await actor.retry();
+      expect(await output()).to.equal('ended');
+    });
+
+  it('repeats the failed step that a function has never awaited, once a deploy awaits it', async () => {
+    const { system, actor, deploy, output } = await started(async ({ step, sleep }) => {
+      void step('invoice', fails('no'), { attemptsMax: 1 });
+      await sleep('rest', 1000);
+    });
+    await system.advance(2000);
+    await deploy(async ({ step, sleep }) => {
+      const sent = step('invoice', () => 'sent');
+      await sleep('rest', 1000);
+      return await sent;
+    });
+    await actor.retry();
+    expect(await output()).to.equal('sent');
+  });
+
+  it('fails a cancelled function that returns if a cleanup step that it never awaits then fails', async () => {
+    const { system, actor, failures } = await started(async ({ step, sleep }) => {
+      await sleep('rest', 1000).catch(() => {});
+      void step('refund', fails('no'), { attemptsMax: 1 });
+    });
+    await actor.cancel();
+    await system.advance(1000);
+    expect(failures[0].message).to.contain("the step 'refund' has failed");
+  });
+
+  it('lets a function return without the steps that have succeeded, have a `catch`, are aborted or have lost a race', async () => {
     const { output, warnings } = await started(async ({ step, sleep }) => {
-      void step('failed', fails('no'), { attemptsMax: 1 });
-      void step('unfinished', never);
+      const unneeded = new AbortController();
       void step('finished', () => 1);
       void step('caught', fails('no'), { attemptsMax: 1 }).catch(() => {});
-      await sleep('rest', 1000);
+      void step('optional', never).catch(() => {});
+      void step('aborted', never, { signal: unneeded.signal });
+      await Promise.race([step('slow', never), sleep('rest', 1000)]);
+      unneeded.abort();
       await Promise.race([step('loser', never).then(String), Promise.resolve()]);
+      return 'ended';
     });
-    await output();
-    expect(warnings.map(({ message }) => message.split(',')[0])).to.deep.equal([
-      "the step 'failed' of the function 'run' has failed",
-      "the step 'unfinished' of the function 'run' was not awaited",
-    ]);
+    expect(await output()).to.equal('ended');
+    expect(warnings).to.deep.equal([]);
   });
 
   it('resumes the branches that wait for one step in the same order as for a plain promise', async () => {
@@ -309,7 +383,7 @@ describe('the steps of a durable function', () => {
 
   it('lets the others continue if one of several steps fails, awaited or not', async () => {
     const { output } = await started(async ({ step, sleep }) => {
-      void step('ignored', fails('no'), { attemptsMax: 1 });
+      void step('ignored', fails('no'), { attemptsMax: 1 }).catch(() => {});
       const slow = sleep('rest', 1000).then(() => step('slow', () => 'finished'));
       const error = await Promise.all([slow, step('quick', fails('no'), { attemptsMax: 1 })]).catch(String);
       return [error, await slow];
