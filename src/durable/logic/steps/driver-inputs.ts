@@ -3,7 +3,6 @@ import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
 import { REPLY_TO } from '../responses.ts';
 import type { Attempts } from '../retry/progress.ts';
-import { receivesEvent } from './call.ts';
 import type { Cancellation, Ending } from './cancellation.ts';
 import { DUE, type DueEvent, describeCall, FAILURE } from './definition.ts';
 import { FunctionTooLargeError } from './errors.ts';
@@ -91,7 +90,7 @@ export class DriverInputs {
       this.#children.stop(child);
       if (key === undefined) return;
       if (isEarly || this.#progress.postponesTimerOf(key)) this.#progress.execution.changed.add(key);
-      else this.#end(key, this.#resultAtTimer(key));
+      else this.#end(key, { status: 'done' });
     } else {
       this.#cause = event.type === CANCEL ? 'result' : 'event';
       this.#arrivedKey = this.#host.keyAddressOf(event);
@@ -160,14 +159,6 @@ export class DriverInputs {
     if (this.#cause === 'event' || this.#host.retry !== undefined) this.#cause = 'result';
   }
 
-  /** The function may still await a `receive` that has lost a race, which must not miss an event that arrived in time. */
-  #resultAtTimer(key: string): Result {
-    const call = this.#progress.execution.waiting.get(key);
-    const isLoser = call !== undefined && receivesEvent(call) && call.promise.hasLostRace;
-    const taken = isLoser ? this.#events.take([call]) : undefined;
-    return taken?.result ?? { status: 'done' };
-  }
-
   #passNext(): boolean {
     if (this.#events.hasCancel) {
       this.#events.removeCancels();
@@ -189,7 +180,8 @@ export class DriverInputs {
 
   /** Completes the `receive` that matches the oldest event, if any. */
   #passEvent(): boolean {
-    const taken = this.#events.list.length === 0 ? undefined : this.#events.take(this.#progress.receivers);
+    if (this.#events.list.length === 0) return false;
+    const taken = this.#events.take(this.#progress.receivers, this.#progress.execution.overtaken);
     if (taken === undefined) return false;
     const { call, result } = taken;
     const event = result.output as EventObject | undefined;

@@ -64,7 +64,6 @@ export class Execution {
   readonly changed: Set<string> = new Set();
   /** The calls of `receive` that the function was still awaiting when it called the next one with their name and id. */
   readonly overtaken: WeakSet<Call> = new WeakSet();
-  lastOvertaken: Call | undefined;
   hasStarted = false;
   /** How many results the function has received. */
   turn = 0;
@@ -127,8 +126,10 @@ export class Execution {
     const end = this.#end;
     if (end === undefined || !this.isCancelled) return end;
     if (end.status === 'error' && !isCancellation(end.error)) return end;
-    for (const { request } of this.waiting.values())
-      if (request.kind !== 'receive' || Number.isFinite(request.until)) return undefined;
+    for (const { request, promise } of this.waiting.values()) {
+      if (request.kind !== 'receive') return undefined;
+      if (Number.isFinite(request.until) && !promise.hasLostRace) return undefined;
+    }
     return end;
   }
 
@@ -407,7 +408,6 @@ export class Execution {
     if (earlier === undefined || earlier.turn === this.turn) return;
     if (!earlier.promise.isAwaited || earlier.promise.hasLostRace) return;
     this.overtaken.add(earlier);
-    this.lastOvertaken = earlier;
   }
 
   /** A function that makes a call after some failures has handled them. */

@@ -10,7 +10,6 @@ import type { StepsHost } from './host.ts';
 import { isInserted } from './insertions.ts';
 import type { OperatorRetries } from './operator-retries.ts';
 import type { ReceiveRequest } from './requests.ts';
-import { BadStepError } from './scope.ts';
 import { type Entry, keyOf, type StepLog } from './step-log.ts';
 import type { StepRegistrar } from './step-registrar.ts';
 import { isRunning } from './step-states.ts';
@@ -106,7 +105,6 @@ export class Progress {
     for (const answer of execution.answers.splice(0))
       this.#registrar.registerAnswer(answer, this.#earlierCode);
     if (!execution.isBehind) this.#noteCaughtUp();
-    this.#warnOfLostWork();
     yield* this.#handledCallees.update();
   }
 
@@ -138,18 +136,17 @@ export class Progress {
    * until the function awaits it again.
    */
   get receivers(): Call<ReceiveRequest>[] {
-    const { waiting, overtaken } = this.execution;
-    return [...waiting.values()]
+    return [...this.execution.waiting.values()]
       .filter(receivesEvent)
-      .filter(({ key, promise }) => isRunning(this.#log.get(key)) && !promise.hasLostRace)
-      .sort((one, other) => Number(overtaken.has(one)) - Number(overtaken.has(other)));
+      .filter(({ key, promise }) => isRunning(this.#log.get(key)) && !promise.hasLostRace);
   }
 
   /**
    * Returns whether a timer must not end its wait while there are unreceived events. One may have arrived in time for a
-   * `receive` that an inserted step keeps the function from reaching. The timer starts again afterwards.
+   * `receive` that has lost a race, or that an inserted step keeps the function from reaching. The timer starts again afterwards.
    */
   postponesTimerOf(key: string): boolean {
+    if (this.#isLoserWithEvent(key)) return true;
     if (!this.#needsCheck || this.#events.list.length === 0) return false;
     const timed = this.#log.stepOf(key);
     if (!isWait(timed.kind) || isInserted(timed)) return false;
@@ -160,14 +157,11 @@ export class Progress {
     return isBlocked && openSteps.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
   }
 
-  #warnOfLostWork(): void {
-    const { lastOvertaken, waiting } = this.execution;
-    if (lastOvertaken !== undefined && waiting.has(lastOvertaken.key)) this.#warn(lastOvertaken, 'overtaken');
-  }
-
-  #warn({ step: { kind, name } }: Call, problem: 'overtaken'): void {
-    const subject = `the ${kind} '${name}' of the function '${this.#registrar.functionName}'`;
-    this.#host.warnOnce(`${problem} ${subject}`, () => new BadStepError(subject, problem));
+  /** The loser of a race consumes no event, but must not miss one that has arrived in time if the function awaits it again. */
+  #isLoserWithEvent(key: string): boolean {
+    const call = this.execution.waiting.get(key);
+    if (call === undefined || !receivesEvent(call)) return false;
+    return call.promise.hasLostRace && this.#events.hasEventFor(call);
   }
 
   #newExecution(): Execution {

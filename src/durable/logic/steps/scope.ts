@@ -13,7 +13,7 @@ const PROBLEMS = {
   failed:
     'has failed, and the function never awaited it. `describe()` shows its error. Await its promise before the return, or call `catch` on its promise if it may fail',
   overtaken:
-    'is called again while an earlier call is pending, which can still consume an event. If that call has lost a race, abort it with the option `signal`. Otherwise, give each call its own `id`',
+    'was called again while it was pending, and an event matches both calls. If the earlier call has lost a race, abort it with the option `signal`, and retry the actor. Otherwise, give each call its own `id`',
   repeated:
     'would take effect again whenever a durable function runs from its start. Use the `send`, `start` or `reply` that the function receives',
   service:

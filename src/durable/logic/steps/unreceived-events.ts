@@ -6,10 +6,12 @@ import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Capacity } from '../../messages/executor-messages.ts';
 import { REPLY_TO, replyWithError } from '../responses.ts';
 import type { Call } from './call.ts';
+import { describeCall } from './definition.ts';
 import { EventTooLargeError } from './errors.ts';
 import type { StepsHost } from './host.ts';
 import type { ReceiveRequest } from './requests.ts';
 import type { Room } from './room.ts';
+import { BadStepError } from './scope.ts';
 import type { Result } from './step-log.ts';
 
 /** The events that a function has not received yet. */
@@ -77,9 +79,18 @@ export class UnreceivedEvents {
     this.list = [...this.list, event === given ? event : Object.freeze(event)];
   }
 
-  /** Removes the oldest event that one of the calls accepts, and returns the result for that call. */
+  hasEventFor(call: Call<ReceiveRequest>): boolean {
+    return this.list.some((event) => wouldConsume(call, event));
+  }
+
+  /**
+   * Removes the oldest event that one of the calls accepts, and returns the result for that call.
+   * @param overtaken See `Execution.overtaken`.
+   * @throws BadStepError if that call has probably lost a race. The event then stays.
+   */
   take(
     receivers: readonly Call<ReceiveRequest>[],
+    overtaken: WeakSet<Call>,
   ): { readonly call: Call; readonly result: Result } | undefined {
     if (receivers.length === 0) return undefined;
     for (const [index, event] of this.list.entries()) {
@@ -90,12 +101,13 @@ export class UnreceivedEvents {
           if (!call.request.accepts(event)) continue;
         } catch (error) {
           // If the event stayed, it would make every later attempt throw.
-          this.#host.deadLetter(this.#self, event, 'threw');
           result = {
             status: 'error',
             error: this.#host.copyThrown(error),
           };
         }
+        if (overtaken.has(call)) checkNoRival(call, receivers, event);
+        if (result.status === 'error') this.#host.deadLetter(this.#self, event, 'threw');
         this.list = this.list.toSpliced(index, 1);
         this.#bytes -= this.#host.sizeOf(event);
         this.#excess.delete(event);
@@ -150,4 +162,24 @@ export class UnreceivedEvents {
       'the function has mailboxMax events that it has not received, or no room for this one. Send the event again later';
     replyWithError(event, new SynodError('SYNOD_MAILBOX_FULL', message));
   }
+}
+
+/** A `where` that throws consumes the event too. */
+function wouldConsume({ request }: Call<ReceiveRequest>, event: EventObject): boolean {
+  try {
+    return request.types.includes(event.type) && request.accepts(event);
+  } catch {
+    return true;
+  }
+}
+
+/**
+ * Concurrent branches may share a name if each waits for events of its own. Two calls that wait for the same event are
+ * rounds of a loop, and an async helper may hide that neither is awaited any more.
+ */
+function checkNoRival(call: Call, receivers: readonly Call<ReceiveRequest>[], event: EventObject): void {
+  const { name, id } = call.step;
+  const namesakes = receivers.filter(({ step }) => step.name === name && step.id === id);
+  if (namesakes.some((other) => other !== call && wouldConsume(other, event)))
+    throw new BadStepError(`the ${describeCall(call.step)}`, 'overtaken');
 }

@@ -4,7 +4,7 @@ import { assign, createMachine, setup } from 'xstate';
 import { cron, fromSteps, reply, startActor } from '../../../../src/durable/logic/index.ts';
 import { testCrashes } from '../../../../src/durable/testing/index.ts';
 import { rejectionOf } from '../../../errors.ts';
-import { started } from './harness.ts';
+import { type Any, type Body, started } from './harness.ts';
 
 const counter = setup({}).createMachine({
   context: { count: 0 },
@@ -137,20 +137,93 @@ describe('`receive`', () => {
     expect(await output()).to.deep.equal(['a', 'b', 'c']);
   });
 
-  it('prefers the call of the latest round, and warns, if a helper hides the race', async () => {
-    const { actor, system, output, warnings } = await started(async ({ sleep, receive }) => {
-      const decide = async () => await receive('decision', { type: 'go' });
-      for (let round = 1; round <= 3; round++)
-        if (await Promise.race([decide(), sleep('limit', 1000)])) return round;
-      return 'ignored';
+  it('leaves an event to a later call once it has lost a race, even at its timeout', async () => {
+    const { actor, system, output } = await started(async ({ sleep, receive }) => {
+      const early = receive('early', { type: 'go', timeoutMs: 2000 });
+      await Promise.race([early, sleep('limit', 1000)]);
+      await sleep('pause', 5000);
+      return [await receive('late', { type: 'go', timeoutMs: 1000 }), await early];
     });
-    await system.advance(2500);
-    expect(warnings).to.have.length(1);
-    expect(warnings[0].message).to.contain("the receive 'decision' of the function 'run' is called again");
-    await system.crash();
+    await system.advance(1500);
     await actor.send({ type: 'go' });
-    expect(await output()).to.equal(3);
+    await system.advance(1000);
+    await system.crash();
+    expect(await output()).to.deep.equal([{ type: 'go' }, undefined]);
   });
+
+  it('times out after a lost race if no matching event has arrived in time', async () => {
+    const { actor, system, output } = await started(async ({ sleep, receive }) => {
+      const decision = receive('decision', { type: 'go', where: ({ isValid }) => isValid, timeoutMs: 2000 });
+      await Promise.race([decision, sleep('limit', 1000)]);
+      await sleep('pause', 5000);
+      return (await decision) ?? 'expired';
+    });
+    await system.advance(1500);
+    await actor.send({ type: 'go', isValid: false });
+    await system.advance(1000);
+    await actor.send({ type: 'go', isValid: true });
+    expect(await output()).to.equal('expired');
+  });
+
+  it('does not keep a cancelled function from ending once it has lost a race', async () => {
+    const { actor, system, letters, value } = await started(async ({ sleep, receive }) => {
+      await sleep('work', 1e6).catch(() => {});
+      await Promise.race([receive('decision', { type: 'go', timeoutMs: 2000 }), sleep('limit', 1000)]);
+      await sleep('pause', 5000);
+    });
+    await actor.cancel();
+    await system.advance(1500);
+    await actor.send({ type: 'go' });
+    await system.advance(10_000);
+    expect(await value()).to.equal('done');
+    expect(letters).to.deep.equal([{ event: { type: 'go' }, reason: 'ended' }]);
+  });
+
+  for (const [when, sentAtMs] of Object.entries({ 'in a round': 2500, 'between rounds': 3500 }))
+    it(`fails the run for an event ${when} if a helper hides the race, until a deploy aborts the losers`, async () => {
+      const body =
+        (aborts: boolean): Body =>
+        async ({ sleep, receive }) => {
+          for (let round = 1; round <= 3; round++) {
+            const losers = new AbortController();
+            const decide = async () => await receive('decision', { type: 'go', signal: losers.signal });
+            const event = await Promise.race([decide(), sleep('limit', 1000)]);
+            if (aborts) losers.abort();
+            if (event) return event;
+            await sleep('pause', 1000);
+          }
+          return 'ignored';
+        };
+      const { actor, system, failures, deploy, output } = await started(body(false));
+      await system.advance(sentAtMs);
+      await system.crash();
+      await actor.send({ type: 'go' });
+      await system.advance(0);
+      expect(failures.map(({ code }) => code)).to.deep.equal(['SYNOD_BAD_STEP']);
+      expect(failures[0].message).to.contain("the receive 'decision' was called again");
+      await deploy(body(true));
+      await actor.retry();
+      expect(await output()).to.deep.equal({ type: 'go' });
+    });
+
+  for (const optionsOf of [
+    (item: number) => ({ id: item }),
+    (item: number) => ({ where: (event: Any) => event.item === item }),
+  ])
+    it(`serves concurrent branches with one name that differ in \`${Object.keys(optionsOf(0))}\``, async () => {
+      const { actor, system, output, warnings } = await started(({ sleep, receive }) =>
+        Promise.all(
+          [1, 2].map(async (item) => {
+            await sleep('ship', item, { id: item });
+            return (await receive('delivery', { type: 'delivered', ...optionsOf(item) })).item;
+          }),
+        ),
+      );
+      await system.advance(1000);
+      for (const item of [1, 2]) await actor.send({ type: 'delivered', item });
+      expect(await output()).to.deep.equal([1, 2]);
+      expect(warnings).to.deep.equal([]);
+    });
 
   it('serves calls with one name in their order if the function awaits them together', async () => {
     const { actor, system, output } = await started(async ({ sleep, receive }) => {

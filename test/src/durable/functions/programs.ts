@@ -158,8 +158,17 @@ export function performerOf(
   return ({ kind, name, size, type, id, added }, call, signal) => {
     const options = { id, added, signal };
     if (kind === 'sleep') return steps.sleep(name, size * 400, options);
-    if (kind === 'receive')
-      return steps.receive(name, { ...options, type, timeoutMs: size < 3 ? size * 700 : undefined });
+    if (kind === 'receive') {
+      // An earlier call with this name may be pending, and an event that matches both would fail the run.
+      const count = call.label.split(' ').at(-1);
+      const ownId = count === '1' ? id : `${id ?? ''}${count}`;
+      return steps.receive(name, {
+        ...options,
+        id: ownId,
+        type,
+        timeoutMs: size < 3 ? size * 700 : undefined,
+      });
+    }
     const note = { type: 'note', label: call.label, from: steps.self.id };
     if (kind === 'send') return steps.send(name, steps.actorOf('sink', '1'), note, { id, added });
     return steps.step(name, (context) => attempt(call, context as never), {
