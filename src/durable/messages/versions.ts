@@ -2,7 +2,8 @@ import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 /** A version of a machine that has run, and whether it came with a migration. */
 export interface DeployedVersion {
   readonly version: string | undefined;
-  readonly hasMigration: boolean;
+  /** `unknown` if the version ran before the history was kept. */
+  readonly hasMigration: boolean | 'unknown';
 }
 
 export const DEPLOYED_VERSION: Format<DeployedVersion> = tupleOf({ version: PLAIN, hasMigration: PLAIN });
@@ -35,16 +36,25 @@ export function ageOf(
   current: string | undefined,
 ): SnapshotAge {
   if (stored === current) return 'current';
-  const isAfter = (version: string | undefined, other: string | undefined): boolean =>
-    (compareNumbers(version, other) || indexIn(history, version) - indexIn(history, other)) > 0;
-  if (!isAfter(stored, current)) return 'older';
+  if (!isAfter(history, stored, current)) return 'older';
   const mayBeConverted =
     indexIn(history, stored) < 0 ||
-    history.some(
-      ({ version, hasMigration }) => hasMigration && isAfter(version, current) && !isAfter(version, stored),
-    );
+    versionsBetween(history, current, stored).some(({ hasMigration }) => hasMigration !== false);
   if (mayBeConverted) throw new NewerVersionError(stored, current);
   return 'newer';
+}
+
+/** Returns the versions that follow `from`, up to and including `to`. */
+export function versionsBetween(
+  history: VersionHistory,
+  from: string | undefined,
+  to: string | undefined,
+): VersionHistory {
+  return history.filter(({ version }) => isAfter(history, version, from) && !isAfter(history, version, to));
+}
+
+function isAfter(history: VersionHistory, version: string | undefined, other: string | undefined): boolean {
+  return (compareNumbers(version, other) || indexIn(history, version) - indexIn(history, other)) > 0;
 }
 
 /** Returns the history after a version has run. Returns the same history if that adds nothing. */
@@ -52,7 +62,9 @@ export function withDeployed(history: VersionHistory, deployed: DeployedVersion)
   const { version, hasMigration } = deployed;
   const index = indexIn(history, version);
   if (index < 0) return [...history, deployed];
-  return hasMigration && !history[index]!.hasMigration ? history.with(index, deployed) : history;
+  const known = history[index]!.hasMigration;
+  if (known === true || known === hasMigration || hasMigration === false) return history;
+  return history.with(index, deployed);
 }
 
 /**
@@ -60,8 +72,7 @@ export function withDeployed(history: VersionHistory, deployed: DeployedVersion)
  * already has that version.
  */
 export function withEarlier(history: VersionHistory, version: string | undefined): VersionHistory {
-  // Whether that version had a migration is unknown, so assume that it had.
-  return indexIn(history, version) < 0 ? [{ version, hasMigration: true }, ...history] : history;
+  return indexIn(history, version) < 0 ? [{ version, hasMigration: 'unknown' }, ...history] : history;
 }
 
 function indexIn(history: VersionHistory, wanted: string | undefined): number {

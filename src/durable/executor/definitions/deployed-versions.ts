@@ -1,4 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
+import { UnsafeEditError } from '../../logic/errors.ts';
 import { functionOf } from '../../logic/steps/definition.ts';
 import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
 import type { DeployedVersion } from '../../messages/versions.ts';
@@ -6,6 +7,7 @@ import {
   ageOf,
   type SnapshotAge,
   type VersionHistory,
+  versionsBetween,
   withDeployed,
   withEarlier,
 } from '../../messages/versions.ts';
@@ -54,21 +56,31 @@ export class DeployedVersions {
     return deployed;
   }
 
-  /** Returns an export name of a machine, preferably one that has a migration. */
+  /** Returns an export name of a machine. If one of its names has a migration, all of them have. */
   nameOf({ config }: AnyStateMachine): string | undefined {
-    let found: string | undefined;
     // `provide` creates a new machine with the same config.
-    for (const [name, machine] of this.#code.machines) {
-      if (machine.config !== config) continue;
-      if (this.#code.migrations.has(name)) return name;
-      found ??= name;
-    }
-    return found;
+    for (const [name, machine] of this.#code.machines) if (machine.config === config) return name;
+    return undefined;
   }
 
   /** Returns whether a version has run under an export name. */
   hasRun(machine: string, version: string | undefined): boolean {
     return this.#histories.get(machine)?.some((other) => other.version === version) === true;
+  }
+
+  /**
+   * Checks that an older snapshot can continue without a migration, by the history of an export name.
+   * @throws UnsafeEditError if a version that the snapshot has missed had a migration.
+   */
+  checkNeedsNoMigration(machine: string, stored: string | undefined, current: string | undefined): void {
+    const missed = versionsBetween(this.#histories.get(machine) ?? [], stored, current).find(
+      ({ hasMigration }) => hasMigration === true,
+    );
+    if (missed === undefined) return;
+    throw new UnsafeEditError(
+      `it has missed the migration of version ${missed.version ?? 'none'}: export \`migrations.${machine}\` again. ` +
+        'If the snapshot needs no conversion, export a migration that returns it unchanged',
+    );
   }
 
   /**

@@ -84,7 +84,7 @@ export function userCodeOf(exported: ModuleExports): UserCode {
   }
   const machines = machinesOf(exported);
   const names = Object.keys(machines);
-  checkMigrations(migrations, names);
+  checkMigrations(migrations, machines);
   return {
     machines: new Map(Object.entries(machines)),
     migrations: new Map(Object.entries(migrations ?? {})),

@@ -90,6 +90,7 @@ interface ChildVersioning {
 /**
  * Decides whether a child machine needs its migration.
  * @throws NewerVersionError if a migration of a later version may have converted the child.
+ * @throws UnsafeEditError if the child would continue without a migration that it may need.
  */
 export function childVersioningOf(
   machine: AnyStateMachine,
@@ -107,21 +108,16 @@ export function childVersioningOf(
   const isMigratedByParent =
     !isDeepStrictEqual(saved.value, past.value) ||
     (context !== undefined && context !== textOf(saved.context));
-  if (isVersionKnown) {
-    // After a rollback, only the code that saved the child may know the name that has its history.
-    const { exportedAs } = past;
-    const historyName =
-      exportedAs !== undefined && versions.hasRun(exportedAs, version) ? exportedAs : (name ?? exportedAs);
-    const isNewer =
-      historyName === undefined
-        ? compareNumbers(past.version, version) > 0 && !isMigratedByParent
-        : versions.ageOf(historyName, past.version, version) === 'newer';
-    if (isNewer) return past.isFunction ? { migrate: undefined, label } : kept;
+  if (isVersionKnown && isNewer(machine, past, isMigratedByParent, versions))
+    return past.isFunction ? { migrate: undefined, label } : kept;
+  const migrate = name === undefined ? undefined : code.migrations.get(name);
+  if (migrate === undefined) {
+    if (isVersionKnown && !isMigratedByParent) checkNeedsNoMigration(past, label, versions);
+    return { migrate, label };
   }
-  if (name === undefined) return { migrate: undefined, label };
   // A child that may be up to date is migrated only if it cannot continue otherwise.
   const isNeeded = (isVersionKnown && !isMigratedByParent) || !fits(machine, saved);
-  return { migrate: isNeeded ? code.migrations.get(name) : undefined, label };
+  return { migrate: isNeeded ? migrate : undefined, label };
 }
 
 function fits(machine: AnyStateMachine, saved: SavedMachine): boolean {
@@ -131,6 +127,30 @@ function fits(machine: AnyStateMachine, saved: SavedMachine): boolean {
   } catch {
     return false;
   }
+}
+
+/** Returns whether a later version of its machine has saved a child. */
+function isNewer(
+  machine: AnyStateMachine,
+  past: SavedMachine,
+  isChangedByParent: boolean,
+  versions: DeployedVersions,
+): boolean {
+  const { version } = machine;
+  const { exportedAs } = past;
+  // After a rollback, only the code that saved the child may know the name that has its history.
+  const historyName =
+    exportedAs !== undefined && versions.hasRun(exportedAs, version)
+      ? exportedAs
+      : (versions.nameOf(machine) ?? exportedAs);
+  if (historyName === undefined) return compareNumbers(past.version, version) > 0 && !isChangedByParent;
+  return versions.ageOf(historyName, past.version, version) === 'newer';
+}
+
+/** The export name of a child's machine may have changed, so both names may have had a migration. */
+function checkNeedsNoMigration(past: SavedMachine, label: VersionLabel, versions: DeployedVersions): void {
+  for (const name of [label.exportedAs, past.exportedAs])
+    if (name !== undefined) versions.checkNeedsNoMigration(name, past.version, label.version);
 }
 
 function textOf(value: unknown): string {

@@ -92,6 +92,8 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
   const isKept = keepsCode(machine, past, version);
   const age = isKept ? 'current' : versions.ageOf(name, version, machine.version);
   const migrate = age === 'older' ? code.migrations.get(name) : undefined;
+  if (age === 'older' && migrate === undefined)
+    versions.checkNeedsNoMigration(name, version, machine.version);
   const plan = new Plan(stored, nowMs, deployedMs);
   const snapshot = reconcileMachine(
     { machine, path: [], past, saved: past, isNewVersion, migrate, version },

@@ -60,6 +60,75 @@ describe('a child whose machine only the newer code exports', () => {
   });
 });
 
+describe('a migration that has been removed', () => {
+  const touch = { type: 'touch' };
+
+  for (const name of ['child', 'parent'] as const)
+    for (const versions of ['123', 'cba', '122'])
+      it(`strands a paused '${name}' that has missed it in the versions ${[...versions]}, until it is exported again`, async () => {
+        const [first, second, third] = [...versions].map(machinesOf);
+        const migrations = { child: toCents };
+        await using system = await createTestSystem({ machines: first!, onWarning() {} });
+        const missed = await system.start(name, { id: 'missed' });
+        const migrated = await system.start(name, { id: 'migrated' });
+        const amountOf = async (actor: typeof missed) => {
+          const snapshot = await actor.ask(touch);
+          return (snapshot.children.child?.getSnapshot() ?? snapshot).context.amount;
+        };
+        await missed.pause();
+        await system.deploy({ machines: { ...second, migrations } });
+        await system.deploy({ machines: third! });
+        await missed.resume();
+        expect(await amountOf(migrated)).to.equal(100);
+        expect(await rejectionOf(missed.ask(touch)))
+          .to.include({ code: 'SYNOD_ACTOR_UNREADABLE' })
+          .and.have.property('message')
+          .that.includes(`missed the migration of version ${versions[1]}`);
+        await system.deploy({ machines: { ...third, migrations } });
+        expect(await amountOf(missed)).to.equal(100);
+      });
+
+  it('does not strand an actor that had finished before the migration', async () => {
+    const jobOf = (version: string) =>
+      createMachine({
+        version,
+        context: { amount: 1 },
+        initial: 'done',
+        states: { done: { type: 'final' } },
+      });
+    await using system = await createTestSystem({ machines: { job: jobOf('1') } });
+    const actor = await system.start('job', { id: 'a' });
+    await system.deploy({ machines: { job: jobOf('2'), migrations: { job: toCents } } });
+    await system.deploy({ machines: { job: jobOf('3') } });
+    expect((await actor.getSnapshot()).context.amount).to.equal(100);
+    expect((await system.count({ isStranded: true })).total).to.equal(0);
+  });
+
+  it('is not assumed for the versions of a child that ran before its machine was exported', async () => {
+    await using system = await createTestSystem({ machines: { parent: machinesOf('1').parent } });
+    const paused = await system.start('parent', { id: 'paused' });
+    await paused.pause();
+    await system.deploy({ machines: { parent: machinesOf('2').parent } });
+    await system.start('parent', { id: 'later' });
+    await system.deploy({ machines: machinesOf('3') });
+    await paused.resume();
+    expect((await paused.ask(touch)).status).to.equal('active');
+  });
+});
+
+describe('the migration of a machine with several export names', () => {
+  const { child } = machinesOf('2');
+
+  for (const [kind, other] of Object.entries({ alias: child, copy: child.provide({}) }))
+    it(`must be listed for the ${kind} too`, () => {
+      expect(() => userCodeOf({ child, other, migrations: { child: toCents } })).to.throw(
+        'Add migrations.other',
+      );
+      const migrations = { child: toCents, other: toCents };
+      expect(userCodeOf({ child, other, migrations }).migrations.size).to.equal(2);
+    });
+});
+
 describe('a migration that cannot run', () => {
   for (const [migrations, problem] of [
     [{ chlid: toCents }, "exports no machine 'chlid'"],
