@@ -2,6 +2,7 @@ import { inspect, isDeepStrictEqual, types } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
 import { describeValue } from '../../../../actors/support/wording.ts';
 import type { SavedChild, SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
+import { UnsafeEditError } from '../../logic/errors.ts';
 import { previousOf } from '../../logic/steps/definition.ts';
 import { compareNumbers } from '../../messages/versions.ts';
 import type { DeployedVersions } from '../definitions/deployed-versions.ts';
@@ -105,19 +106,28 @@ export function childVersioningOf(
   const isVersionKnown = past.entered !== undefined;
   if (isVersionKnown && (past.version === version || keepsCode(machine, past, past.version))) return kept;
   const context = contexts.get(past);
-  const isMigratedByParent =
+  const isMigratedByParent = saved.version !== past.version && saved.version === version;
+  const isChangedByParent =
+    isMigratedByParent ||
     !isDeepStrictEqual(saved.value, past.value) ||
     (context !== undefined && context !== textOf(saved.context));
-  if (isVersionKnown && isNewer(machine, past, isMigratedByParent, versions))
+  if (isVersionKnown && isNewer(machine, past, isChangedByParent, versions))
     return past.isFunction ? { migrate: undefined, label } : kept;
+  if (isMigratedByParent) return { migrate: undefined, label };
   const migrate = name === undefined ? undefined : code.migrations.get(name);
   if (migrate === undefined) {
-    if (isVersionKnown && !isMigratedByParent) checkNeedsNoMigration(past, label, versions);
+    if (isVersionKnown) checkNeedsNoMigration(past, label, versions);
     return { migrate, label };
   }
-  // A child that may be up to date is migrated only if it cannot continue otherwise.
-  const isNeeded = (isVersionKnown && !isMigratedByParent) || !fits(machine, saved);
-  return { migrate: isNeeded ? migrate : undefined, label };
+  if (!fits(machine, saved)) return { migrate, label };
+  // A child of unknown version may be up to date.
+  if (!isVersionKnown) return { migrate: undefined, label };
+  if (isChangedByParent)
+    throw new UnsafeEditError(
+      `a parent's migration has changed it, so it is unclear whether it still needs \`migrations.${name}\`: ` +
+        `convert it completely in the parent's migration, and set the \`version\` of its snapshot to ${inspect(version)}`,
+    );
+  return { migrate, label };
 }
 
 function fits(machine: AnyStateMachine, saved: SavedMachine): boolean {

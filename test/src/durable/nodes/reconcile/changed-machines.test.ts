@@ -650,7 +650,7 @@ describe('reconciling an actor with a changed machine', () => {
   });
 
   describe('migrations of children', () => {
-    type Saved = { context: { cents: number }; children: { child: { snapshot: Saved } } };
+    type Saved = { version?: string; context: { cents: number }; children: { child: { snapshot: Saved } } };
     const scale = (saved: Saved) => ({ ...saved, context: { cents: saved.context.cents * 100 } });
     const family = (version: string, migrations: object, state = 'a'): Module => {
       const child = createMachine({
@@ -673,12 +673,29 @@ describe('reconciling an actor with a changed machine', () => {
       expect(cents()).to.equal(100);
     });
 
-    it('skips the migration of a child that its parent has migrated, even in place', () => {
-      const main = (saved: Saved) => {
-        saved.children.child.snapshot.context.cents *= 100;
-        return saved;
-      };
-      actor.start(family('1', {})).deploy(family('2', { main, child: scale }));
+    const scaleInPlace = (version?: string) => (saved: Saved) => {
+      const { snapshot } = saved.children.child;
+      snapshot.context.cents *= 100;
+      if (version !== undefined) snapshot.version = version;
+      return saved;
+    };
+
+    it('reports a child that both migrations change, even in place, until the parent sets its version', () => {
+      actor.start(family('1', {}));
+      expect(() => actor.deploy(family('2', { main: scaleInPlace(), child: scale }))).to.throw(
+        "set the `version` of its snapshot to '2'",
+      );
+      actor.deploy(family('2', { main: scaleInPlace('2'), child: scale }));
+      expect(cents()).to.equal(100);
+    });
+
+    it('lets a parent change a child that has no migration', () => {
+      actor.start(family('1', {})).deploy(family('2', { main: scaleInPlace() }));
+      expect(cents()).to.equal(100);
+    });
+
+    it('runs the migration of a changed child whose state does not fit', () => {
+      actor.start(family('1', {})).deploy(family('2', { main: scaleInPlace(), child: to('b') }, 'b'));
       expect(cents()).to.equal(100);
     });
 
