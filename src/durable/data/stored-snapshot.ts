@@ -66,9 +66,20 @@ export function snapshotPath([first, ...rest]: DataLoss['path']): DataLoss['path
 
 /** Returns whether a path in the stored data leads into the output or the error of the actor or of a descendant. */
 export function isInEnding(path: DataLoss['path']): boolean {
+  const property = snapshotPropertyOf(path);
+  return property === 'output' || property === 'error';
+}
+
+/** Returns whether a path in the stored data leads into the context of the actor or of a descendant. */
+export function isInContext(path: DataLoss['path']): boolean {
+  return typeof path[0] === 'number' || snapshotPropertyOf(path) === 'context';
+}
+
+/** Returns the property of the innermost snapshot that a path leads into. */
+function snapshotPropertyOf(path: DataLoss['path']): string | number | undefined {
   let index = 1;
   while (path[index] === 'children') index += 3;
-  return path[index - 1] === 'snapshot' && (path[index] === 'output' || path[index] === 'error');
+  return path[index - 1] === 'snapshot' ? path[index] : undefined;
 }
 
 function isChildWrapper(path: DataLoss['path'], part: string | number, index: number): boolean {

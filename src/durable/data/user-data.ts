@@ -12,7 +12,14 @@ import type { EndOperation, EventOperation } from '../messages/operations/event.
 import type { InputOperation } from '../messages/operations/input.ts';
 import { isEnd } from '../messages/operations.ts';
 import type { CallerSettings } from '../settings.ts';
-import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
+import {
+  type CodecSource,
+  DataCodec,
+  type DataLoss,
+  formatPath,
+  type GetterListener,
+  PackError,
+} from './codec/data-codec.ts';
 import { salvage } from './codec/salvage.ts';
 import type { PatchWriter } from './patches/patch-writer.ts';
 
@@ -46,6 +53,8 @@ export interface PackOptions {
   readonly bytesMax?: number;
   /** Called for each change that is accepted. */
   readonly onLoss?: (loss: DataLoss) => void;
+  /** Called only with `strictData`. Looking for getters slows down packing. */
+  readonly onGetter?: GetterListener | undefined;
   /** Makes the result a patch for the previous value of this writer, if that is smaller. */
   readonly patches?: PatchWriter | undefined;
 }
@@ -80,10 +89,12 @@ export class UserData {
       if (!this.#accepts(loss, options)) throw errorOfLoss(actor, options.pathOf(loss.path), loss);
       options.onLoss?.(loss);
     };
+    const onGetter = this.isStrict ? options.onGetter : undefined;
     let bytes: Uint8Array;
     try {
       bytes =
-        patches?.write((sink) => this.#codec.walk(value, sink, onLoss)) ?? this.#codec.pack(value, onLoss);
+        patches?.write((sink) => this.#codec.walk(value, sink, onLoss, onGetter)) ??
+        this.#codec.pack(value, onLoss, onGetter);
     } catch (error) {
       if (!(error instanceof PackError)) throw error;
       const { message } = new PackError(options.pathOf(error.path), error.reason, error.cause);

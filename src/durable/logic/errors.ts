@@ -198,11 +198,13 @@ export class UnhandledRejectionError extends SynodError {
 
 /** A value cannot be stored unchanged. */
 export class DataLossError extends SynodError {
-  constructor(owner: string, path: string, problem: string) {
-    super(
-      'SYNOD_DATA_LOSS',
-      `${owner}: ${path} ${problem}. Use plain data, or export a codec for the class (docs/actors/machines.md#codecs)`,
-    );
+  constructor(
+    owner: string,
+    path: string,
+    problem: string,
+    remedy = 'Use plain data, or export a codec for the class (docs/actors/machines.md#codecs)',
+  ) {
+    super('SYNOD_DATA_LOSS', `${owner}: ${path} ${problem}. ${remedy}`);
   }
 }
 

@@ -1,14 +1,14 @@
 import type { Redactor } from '../../logic/thrown.ts';
 import { unpackUnversioned } from '../migrations/unversioned-data.ts';
 import type { Codec, Codecs } from './codecs.ts';
-import type { DataLoss } from './data-loss.ts';
+import type { DataLoss, GetterListener } from './data-loss.ts';
 import { FORMAT_BYTE } from './tags.ts';
 import { type TokenSink, TokenWriter } from './token-writer.ts';
 import { ValueReader } from './value-reader.ts';
 import { ValueWriter } from './value-writer.ts';
 
 export { CODECS_RULE, type Codec, type Codecs } from './codecs.ts';
-export { type DataLoss, formatPath, PackError } from './data-loss.ts';
+export { type DataLoss, formatPath, type GetterListener, PackError } from './data-loss.ts';
 
 /** Codecs by name. A `Map` is not copied, so its owner can replace the codecs later. */
 export type CodecSource = Codecs | ReadonlyMap<string, Codec>;
@@ -35,25 +35,31 @@ export class DataCodec {
    *
    * @param onLoss Called for each part of the value that will not round-trip. If the callback throws, packing
    * stops and the error is rethrown unchanged.
+   * @param onGetter Called for each getter of a plain object, except within an error or the data of a codec. It may
+   * throw like `onLoss`.
    * @throws PackError if a getter, a proxy, a `toJSON` method or a codec throws (see `cause`), or if the
    * value is nested more than 100,000 levels deep.
    */
-  pack(value: unknown, onLoss?: (loss: DataLoss) => void): Uint8Array<ArrayBuffer> {
+  pack(
+    value: unknown,
+    onLoss?: (loss: DataLoss) => void,
+    onGetter?: GetterListener,
+  ): Uint8Array<ArrayBuffer> {
     const writer = new TokenWriter();
-    this.walk(value, writer, onLoss);
+    this.walk(value, writer, onLoss, onGetter);
     return writer.finish();
   }
 
   /** Returns a copy in which `redactor` has replaced the strings. Throws like {@link pack} and {@link unpack}. */
   redact(value: unknown, redactor: Redactor): unknown {
     const writer = new TokenWriter();
-    new ValueWriter(writer, this.#codecs, undefined, redactor).write(value);
+    new ValueWriter(writer, this.#codecs, undefined, undefined, redactor).write(value);
     return this.unpack(writer.finish());
   }
 
   /** Adds the tokens of a value to a sink. Otherwise, it behaves like {@link pack}. */
-  walk(value: unknown, sink: TokenSink, onLoss?: (loss: DataLoss) => void): void {
-    new ValueWriter(sink, this.#codecs, onLoss).write(value);
+  walk(value: unknown, sink: TokenSink, onLoss?: (loss: DataLoss) => void, onGetter?: GetterListener): void {
+    new ValueWriter(sink, this.#codecs, onLoss, onGetter).write(value);
   }
 
   /**

@@ -27,6 +27,9 @@ export interface DataLoss {
   readonly wasAccepted: boolean;
 }
 
+/** Receives the path of a getter of a plain object, whose current value is stored. */
+export type GetterListener = (path: Path) => void;
+
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 /** Matches the words that name a whole value, such as `the result of step 'charge'`. */
 const SUBJECT = /^the \w+ of /;

@@ -8,7 +8,7 @@ import type { Redactor } from '../../logic/thrown.ts';
 import { type Binary, binaryClassOf, bytesOf } from './binaries.ts';
 import { DATE, describeInstance, hiddenScalarKeysOf, isExactly, isTemplate } from './classes.ts';
 import type { Codec } from './codecs.ts';
-import { type DataLoss, PackError } from './data-loss.ts';
+import { type DataLoss, type GetterListener, PackError } from './data-loss.ts';
 import { partsOfError } from './error-parts.ts';
 import * as tags from './tags.ts';
 import type { TokenSink } from './token-writer.ts';
@@ -35,6 +35,7 @@ const NO_KEYS: readonly string[] = [];
 export class ValueWriter {
   readonly #codecs: ReadonlyMap<string, Codec>;
   readonly #onLoss: ((loss: DataLoss) => void) | undefined;
+  readonly #onGetter: GetterListener | undefined;
   readonly #redactor: Redactor | undefined;
   readonly #tokens: TokenSink;
   #frame: WalkFrame | undefined;
@@ -52,8 +53,10 @@ export class ValueWriter {
     tokens: TokenSink,
     codecs: ReadonlyMap<string, Codec>,
     onLoss: ((loss: DataLoss) => void) | undefined,
+    onGetter?: GetterListener,
     redactor?: Redactor,
   ) {
+    this.#onGetter = onGetter;
     this.#redactor = redactor;
     this.#tokens = tokens;
     this.#codecs = codecs;
@@ -147,6 +150,7 @@ export class ValueWriter {
   #writeFields(tag: number, value: object, isInstance = false): void {
     const keys = Object.keys(value);
     this.#reportSymbolKeys(value);
+    this.#reportGetters(value, keys);
     this.#tokens.addObject(tag, value);
     this.#tokens.addShape(keys);
     this.#enter('object', value, keys, keys.length, isInstance);
@@ -319,6 +323,21 @@ export class ValueWriter {
     for (const key of Object.getOwnPropertySymbols(value))
       if (Object.prototype.propertyIsEnumerable.call(value, key) && !types.isPromise(value))
         this.#report(key, `a property with the key ${String(key)}`, 'undefined', lacks);
+  }
+
+  #reportGetters(value: object, keys: readonly string[]): void {
+    if (this.#onGetter === undefined) return;
+    // An error may lose details, and a codec restores its instance from the values.
+    if (this.#frame?.owner === 'error' || (this.#encoding?.size ?? 0) > 0) return;
+    // Getters that generate objects endlessly would otherwise take quadratic time to reach `DEPTH_MAX`.
+    if ((this.#frame?.depth ?? 0) > FULL_REPORT_DEPTH_MAX) return;
+    for (const key of keys) {
+      if (Object.getOwnPropertyDescriptor(value, key)?.get === undefined) continue;
+      const path = [...pathOf(this.#frame), key];
+      this.#isReporting = true;
+      this.#onGetter(path);
+      this.#isReporting = false;
+    }
   }
 
   #drop(part: unknown, what: string, wasAccepted = true): void {

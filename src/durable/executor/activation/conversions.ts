@@ -136,11 +136,11 @@ function packEnding(
   const event = Object.is(redacted, thrown) ? ending : asRejection(ending, redacted);
   if (event !== ending) onChange?.();
   const onLoss: PackOptions['onLoss'] = ({ lacks }) => {
-    // The context would reject the instance, but accepts its copy.
+    // The context would reject an instance or a getter, but accepts its copy.
     if (lacks === 'methods' && data.isStrict) onChange?.();
   };
   try {
-    return data.pack(key, event, { ...EVENT, isResult: () => isResult, onLoss });
+    return data.pack(key, event, { ...EVENT, isResult: () => isResult, onLoss, onGetter: onChange });
   } catch (error) {
     // An in-memory actor receives the event itself, however large it is.
     if (!isDurable && !isDataLoss(error)) return undefined;

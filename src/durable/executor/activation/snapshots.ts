@@ -1,14 +1,17 @@
+import { type DataLoss, formatPath } from '../../data/codec/data-codec.ts';
 import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
 import { PatchWriter } from '../../data/patches/patch-writer.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import {
   fromStored,
+  isInContext,
   isInEnding,
   type StoredSnapshot,
   snapshotPath,
   toStored,
 } from '../../data/stored-snapshot.ts';
 import { DATA_BYTES_MAX, type UserData } from '../../data/user-data.ts';
+import { DataLossError } from '../../logic/errors.ts';
 import type { Space } from '../../logic/steps/host.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
@@ -119,6 +122,7 @@ export class Snapshots implements Space {
         onLoss: () => {
           hasLosses = true;
         },
+        onGetter: (path) => this.#checkGetter(path),
         patches,
       },
     );
@@ -131,6 +135,18 @@ export class Snapshots implements Space {
     }
     if (isLast) this.#unpacked = hasLosses ? { ...detached(saved), version } : undefined;
     return bytes;
+  }
+
+  /** A getter in a context would keep its stored value once the actor is loaded again. */
+  #checkGetter(path: DataLoss['path']): void {
+    if (!isInContext(path)) return;
+    const [machine, id] = this.#key;
+    throw new DataLossError(
+      `${machine} '${id}'`,
+      formatPath(snapshotPath(path)),
+      'is a getter, which cannot be stored',
+      'Store its value, or compute the value in a function outside the context (docs/actors/machines.md#supported-values)',
+    );
   }
 
   /** Makes the next result of {@link pack} a whole snapshot. */

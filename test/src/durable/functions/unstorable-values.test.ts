@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { assign, createMachine, fromPromise, sendTo } from 'xstate';
+import { PATCHED_BYTES_MIN } from '../../../../src/durable/data/patches/patch.ts';
 import {
   actorOf,
   fromJob,
@@ -624,6 +625,66 @@ describe('an instance outside a result', () => {
     await actor.retry();
     expect(await output()).to.equal(900);
   });
+});
+
+describe('a getter of a plain object', () => {
+  const cartOf = () => ({
+    items: [900],
+    get total(): number {
+      return this.items.reduce((sum, cents) => sum + cents);
+    },
+  });
+  const shop = createMachine({ on: { fill: { actions: assign({ cart: cartOf }) } } });
+
+  async function fill(machine: Any, options: object = {}) {
+    const run = await started(() => {}, { machines: { shop: machine }, ...options });
+    const actor = await run.system.start('shop', { id: '1' });
+    await Promise.allSettled([actor.send({ type: 'fill' })]);
+    await run.system.advance(1000);
+    const cart = run.failures.length > 0 ? undefined : (await actor.getSnapshot()).context.cart;
+    return { ...run, cart };
+  }
+
+  for (const [path, machine] of Object.entries({
+    'context.cart.total': shop,
+    'children.shop.context.cart.total': createMachine({
+      invoke: { id: 'shop', src: shop },
+      on: { fill: { actions: sendTo('shop', { type: 'fill' }) } },
+    }),
+  }))
+    it(`fails the actor at ${path}`, async () => {
+      const { failures } = await fill(machine);
+      expect(codesOf(failures)).to.deep.equal(['SYNOD_DATA_LOSS']);
+      expect(failures[0].message).to.include(`: ${path} is a getter`);
+    });
+
+  it('fails an actor whose snapshots are stored as patches', async () => {
+    const large = createMachine({ ...shop.config, context: { text: 'x'.repeat(PATCHED_BYTES_MIN) } } as Any);
+    expect(codesOf((await fill(large)).failures)).to.deep.equal(['SYNOD_DATA_LOSS']);
+  });
+
+  it('becomes its value in a context with `strictData: false`', async () => {
+    expect((await fill(shop, { strictData: false })).cart.total).to.equal(900);
+  });
+
+  it('becomes its value in the data of a codec', async () => {
+    const machine = createMachine({ on: { fill: { actions: assign({ cart: () => new Money() }) } } });
+    const machines = { shop: machine, codecs: { money: { ...codecs.money, encode: cartOf } } };
+    expect((await fill(machine, { machines })).cart).to.be.instanceOf(Money);
+  });
+
+  const load = fromPromise(async () => cartOf());
+  for (const [title, src] of Object.entries({
+    'a promise': load,
+    'a promise with retries': withRetry(load),
+    'a step': fromSteps(({ step }: Any) => step('load', cartOf)),
+  }))
+    it(`becomes its value in the result of ${title}, which a context can keep`, async () => {
+      const onDone = { actions: assign({ cart: ({ event }: Any) => event.output }) };
+      const { failures, cart } = await fill(createMachine({ invoke: { src, onDone } } as Any));
+      expect(failures).to.deep.equal([]);
+      expect(cart).to.deep.equal({ items: [900], total: 900 });
+    });
 });
 
 describe('an input or a request of a function that cannot be stored', () => {
