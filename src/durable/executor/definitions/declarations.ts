@@ -33,6 +33,8 @@ export interface DeclaredInvocation {
   readonly kind: LogicKind | '';
   /** How many other states invoked the same `id` or logic. Undefined if that was not stored. */
   readonly namesakes?: number | undefined;
+  /** How many invocations the whole machine had. Stored only for an invocation without an `id`. */
+  readonly machineInvocations?: number | undefined;
   // The remaining properties are profiles.
   readonly code: string;
   readonly input: string;
@@ -70,6 +72,7 @@ type EncodedInvocation = [
   input: string,
   handlers: string,
   namesakes?: number,
+  machineInvocations?: number,
 ];
 
 const encodings = new WeakMap<AnyStateNode, { readonly pending: string; readonly done: string }>();
@@ -104,8 +107,8 @@ export function decodeDeclaration(text: string): Declaration {
       handlers,
       exits: exits === 1,
     })),
-    invocations: invocations.map(([id, name, kind, code, input, handlers, namesakes]) => {
-      return { id, name, kind, code, input, handlers, namesakes };
+    invocations: invocations.map(([id, name, kind, code, input, handlers, namesakes, machineInvocations]) => {
+      return { id, name, kind, code, input, handlers, namesakes, machineInvocations };
     }),
     always,
     isDone: isDone === 1,
@@ -228,7 +231,7 @@ function encodeInvocation(state: AnyStateNode, index: number): EncodedInvocation
   const outcomes = ['done.actor', 'error.actor', 'snapshot'].map(
     (kind) => state.transitions.get(`xstate.${kind}.${id}`) ?? [],
   );
-  return [
+  const encoded: EncodedInvocation = [
     id,
     name,
     logic === undefined ? '' : kindOf(logic),
@@ -237,6 +240,9 @@ function encodeInvocation(state: AnyStateNode, index: number): EncodedInvocation
     profileOf(outcomes.map(partsOf)),
     statesInvoking(state.machine, { id, name, code }).filter((other) => other !== state).length,
   ];
+  if (GENERATED_ID.test(id))
+    encoded.push(statesOf(state.machine.root).flatMap(({ invoke }) => invoke).length);
+  return encoded;
 }
 
 /** The implementations of the machine's named guards count as well. */

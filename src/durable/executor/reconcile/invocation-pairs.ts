@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateNode } from 'xstate';
+import { statesOf } from '../../../../actors/xstate/machines.ts';
 import type { SavedChild } from '../../data/saved-machine.ts';
 import { UnsafeEditError } from '../../logic/errors.ts';
 import {
@@ -113,6 +114,7 @@ export function pairInvocations(comparison: Comparison): Pairs<OldInvocation, Ne
     checkHasNotMoved(old, comparison);
     const candidates = [...pairs.currents].filter((current) => !isUnrelated(old, current));
     if (candidates.length > 0) throw ambiguity(old, candidates);
+    checkHasNoInactiveSuccessor(old, comparison);
   }
   return pairs;
 }
@@ -161,6 +163,19 @@ function checkHasNotMoved(old: OldInvocation, { machine, states }: Comparison): 
     `its running invocation ${describeInvocation(old)} has moved to ${inactive.map(describeState).join(' or ')}, ` +
       'where it would run again with another idempotency key: keep it in its state, or export a migration ' +
       `that sets \`value\` to its new state. To cancel it, delete \`children['${old.child!.key}']\` in a migration`,
+  );
+}
+
+/** Without an `id`, an invocation that is both moved and edited looks like one removal and one addition. */
+function checkHasNoInactiveSuccessor(old: OldInvocation, { machine, olds, states }: Comparison): void {
+  if (!isRunning(old) || old.machineInvocations === undefined) return;
+  const activeBefore = olds.flatMap(({ declaration }) => declaration.invocations);
+  const inactive = statesOf(machine.root).flatMap((state) => (states.includes(state) ? [] : state.invoke));
+  if (inactive.length <= old.machineInvocations - activeBefore.length) return;
+  throw new UnsafeEditError(
+    `its running invocation ${describeInvocation(old)} is gone, and an inactive state has a new one, which may ` +
+      'repeat the work with another idempotency key: keep it in its state, or export a migration that sets `value` ' +
+      `to its new state. To cancel it, delete \`children['${old.child!.key}']\` in a migration`,
   );
 }
 

@@ -363,6 +363,32 @@ describe('reconciling an actor with a changed machine', () => {
           expect(actor.live.map(({ key }) => key)).to.deep.equal([actor.calls[0]!.key]);
         });
 
+      for (const form of ['named', 'inline']) {
+        const chargeOf = (name: string) => ({
+          invoke: { src: form === 'named' ? name : actor.promise(name) },
+        });
+
+        it(`reports a running ${form} invocation that may have moved there with an edit, until a migration cancels it`, () => {
+          actor.start(steps(chargeOf('x'), {}, '1'));
+          const moved = steps({}, chargeOf('y'));
+          expect(() => actor.deploy(moved)).to.throw('an inactive state has a new one');
+          actor.deploy(migrating(moved, (saved: object) => ({ ...saved, children: {} })));
+          expect(actor.live).to.deep.equal([]);
+        });
+
+        it(`drops a finished ${form} invocation although an inactive state has a new one`, async () => {
+          await actor.start(steps(chargeOf('x'), {}, '1')).resolve();
+          await actor.pass();
+          actor.deploy(steps({}, chargeOf('y')));
+          expect(actor.calls).to.have.length(1);
+        });
+      }
+
+      it('cancels a removed invocation with an id although an inactive state has a new one', () => {
+        actor.start(steps({ invoke: { src: 'x', id: 'job' } }, {}, '1')).deploy(steps({}, check));
+        expect(actor.live).to.deep.equal([]);
+      });
+
       it('cancels a moved invocation whose child a migration deletes', () => {
         const charge = { invoke: { src: 'x' } };
         actor.start(steps(charge, {}, '1'));
