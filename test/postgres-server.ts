@@ -206,6 +206,19 @@ export function usePostgres(settings: Record<string, string> = {}): () => Postgr
   return () => server!;
 }
 
+/** Runs `work` in a transaction of the client, which commits unless a statement has failed. */
+export async function inTransaction<Result>(
+  client: pg.Client,
+  work: () => PromiseLike<Result>,
+): Promise<Result> {
+  await client.query('BEGIN');
+  try {
+    return await work();
+  } finally {
+    await client.query('COMMIT');
+  }
+}
+
 /** Starts PgBouncer in transaction mode in front of a server. Skips the test if it is not installed. */
 export async function startPgBouncer(
   test: Mocha.Context,

@@ -63,8 +63,8 @@ export function limitsOf(options: WaitOptions | undefined, rule: Rule = WAIT_OPT
   return { timeoutMs: options.timeoutMs ?? options.timeout ?? CALL_MS, signal: options.signal };
 }
 
-/** Returns the error for a `transaction` that is a pool or wraps one. */
-export function poolError(): BadOptionError {
+/** Returns the error for a `transaction` that is a pool. */
+function poolError(): BadOptionError {
   return transactionError(
     'received a pool, which runs each query on any of its connections, so a rollback would not undo the call. Pass the client that has run BEGIN, such as the result of `pool.connect()`',
   );

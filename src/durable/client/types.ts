@@ -54,7 +54,7 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** A database client in an open transaction, such as a `Client` or a `PoolClient` of `pg`. A pool is rejected. */
+/** A database client in an open transaction, such as a `Client` or a `PoolClient` of `pg`. Any other client is rejected. */
 export interface SqlTransaction {
   /** Runs a statement with the parameters `$1`, `$2` and so on, on the connection that has the transaction. */
   query(text: string, values: unknown[]): PromiseLike<unknown>;

@@ -20,7 +20,7 @@ import { readValue, TABLES } from '../../../../src/durable/data/records.ts';
 import { PROGRESS } from '../../../../src/durable/shard/state/index-records.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside } from '../../../files.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { linesOf, temporaryPaths } from '../harness.ts';
@@ -165,7 +165,7 @@ describe('backups of an actor system on PostgreSQL', () => {
       await transaction.query(
         `SELECT ${first.schema}.start('player', 'p', '0'), ${first.schema}.start('typo', 't')`,
       );
-      await system.get('player', 'p').send(token(1), { transaction });
+      await inTransaction(transaction, () => system.get('player', 'p').send(token(1), { transaction }));
       await transaction.query(`BEGIN; ${sendSql(first.schema, 99)}`);
       await system.backUp(file, PATIENT);
     }

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { connectActorSystem, createActorSystem, type EncryptionOptions } from 'synod';
 import fc from '../../../fast-check.ts';
 import { isLong } from '../../../long.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { STEADY_LEASE, temporaryPaths } from '../harness.ts';
@@ -55,7 +55,9 @@ describe('the markers of users on PostgreSQL', () => {
     await plantMarkers(client as MarkedSystem, SECRET, plantings);
     await using transaction = await server().connect(proxy.url);
     const event = { type: 'note', text: `${SECRET}:transaction:` };
-    await (client as MarkedSystem).get('holder', 'missing').send(event, { transaction });
+    await inTransaction(transaction, () =>
+      (client as MarkedSystem).get('holder', 'missing').send(event, { transaction }),
+    );
     await until(async () => (await server().query(`SELECT FROM ${schema}.inbox`)).rowCount === 0);
     await client.backUp(file, PATIENT);
     const dump = Buffer.from(await server().run('pg_dump', '--schema', schema, server().url));

@@ -7,7 +7,7 @@ import { reencryptSchema } from '../../../../src/durable/backends/postgres/encry
 import { postgresSettings } from '../../../../src/durable/backends/postgres/options.ts';
 import { inboxWriter } from '../../../../src/durable/backends/postgres/sql/transactions.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { ended, Workplace } from '../../cli/synod-process.ts';
@@ -70,7 +70,9 @@ describe('encryption on PostgreSQL', () => {
       for (; !isDone; count += 2) {
         await Promise.all(ids.map((id) => add(system, id, count)));
         for (const id of ids)
-          await system.get('ledger', id).send({ type: 'add', value: count + 1 }, { transaction });
+          await inTransaction(transaction, () =>
+            system.get('ledger', id).send({ type: 'add', value: count + 1 }, { transaction }),
+          );
       }
       return await done;
     }
@@ -165,7 +167,7 @@ describe('encryption on PostgreSQL', () => {
       expect(await sql('SELECT FROM synod.shards WHERE token IS NOT NULL')).to.deep.equal([]);
       const [actor, options] = [system.get('ledger', 'a'), { transaction: stall }];
       for (const write of [() => actor.send({ type: 'add', value: 1 }, options), () => actor.erase(options)])
-        expect(await rejectionOf(write()))
+        expect(await rejectionOf(inTransaction(stall, write)))
           .to.include({ code: 'SYNOD_ENCRYPTION_KEY' })
           .and.have.property('message')
           .that.contains(text);
@@ -178,7 +180,9 @@ describe('encryption on PostgreSQL', () => {
   it('names the actor in the dead letter of a plain operation from an earlier release', async () => {
     const system = await deployment.open({ ...using(FIRST), onDeadLetter() {} });
     await using transaction = await server().connect();
-    await inboxWriter(deployment.schema)(transaction, [{ kind: 'stop', machine: 'ledger', id: 'a' }]);
+    await inTransaction(transaction, () =>
+      inboxWriter(deployment.schema)(transaction, [{ kind: 'stop', machine: 'ledger', id: 'a' }]),
+    );
     await until(async () => (await sql('SELECT FROM synod.inbox')).length === 0);
     const letters: string[] = [];
     for await (const { machine, id } of system.deadLetters()) letters.push(`${machine}/${id}`);
@@ -196,7 +200,7 @@ describe('encryption on PostgreSQL', () => {
     await (await deployment.open(using(FIRST))).close();
     const client = await deployment.connect(using(SECOND));
     await using transaction = await server().connect();
-    await client.start('ledger', { id: 'a', transaction });
+    await inTransaction(transaction, () => client.start('ledger', { id: 'a', transaction }));
     const first = await deployment.open(using(FIRST));
     await until(async () => (await sql('SELECT FROM synod.inbox')).length === 0);
     expect(await entriesOf(client, 'a')).to.deep.equal([]);
@@ -204,7 +208,9 @@ describe('encryption on PostgreSQL', () => {
     await deployment.open(using(SECOND));
     await add(client, 'a', 1);
     expect((await synod(SECOND, 'postgres', 'reencrypt')).status).to.equal(0);
-    await client.get('ledger', 'a').send({ type: 'add', value: 2 }, { transaction });
+    await inTransaction(transaction, () =>
+      client.get('ledger', 'a').send({ type: 'add', value: 2 }, { transaction }),
+    );
     await client.get('ledger', 'a').waitFor(({ context }) => context.entries.includes(2), PATIENT);
   });
 

@@ -12,7 +12,7 @@ import type { ActorKey } from '../../../../src/durable/messages/addresses.ts';
 import { Tables } from '../../../../src/protocols/durable/postgres/tables.ts';
 import fc from '../../../fast-check.ts';
 import { moduleBeside } from '../../../files.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { temporaryPaths } from '../harness.ts';
@@ -138,9 +138,11 @@ describe('a read of the inbox on PostgreSQL', () => {
     await server().query(`CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0`);
     await using client = await open(server().url.replace(/postgres$/, 'latin'));
     const actors = ['first', '日本', 'a\0b', 'plain'].map((id): ActorKey => ['mail', id]);
-    await inboxWriter(client.s)(
-      client,
-      actors.map(([machine, id]) => ({ kind: 'stop', machine, id })),
+    await inTransaction(client, () =>
+      inboxWriter(client.s)(
+        client,
+        actors.map(([machine, id]) => ({ kind: 'stop', machine, id })),
+      ),
     );
     const page = await client.read({ countMax: 1, actors: actors.slice(1) });
     expect(page.rows.map(({ actor }) => actor)).to.deep.equal(['first', 'plain']);

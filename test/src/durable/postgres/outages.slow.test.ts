@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Connection } from '../../../../src/durable/backends/postgres/sql/connection.ts';
 import { schemaSql } from '../../../../src/durable/backends/postgres/sql/schema.ts';
 import { rejectionOf } from '../../../errors.ts';
-import { PostgresServer, usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, PostgresServer, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { linesOf, release, temporaryPaths, untilBalanced } from '../harness.ts';
@@ -90,7 +90,7 @@ describe('a system whose PostgreSQL fails', () => {
     expect(await addToAll(next)).to.deep.equal(each(1));
     await using transaction = await server().connect();
     for (const id of idsByShard('counter')) {
-      await stale.get('counter', id).send({ type: 'add' }, { transaction });
+      await inTransaction(transaction, () => stale.get('counter', id).send({ type: 'add' }, { transaction }));
       await next.get('counter', id).waitFor(({ context }) => context.count === 2, PATIENT);
     }
   });

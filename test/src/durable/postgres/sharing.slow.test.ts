@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { codeOf, rejectionOf } from '../../../errors.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { linesOf, release, temporaryPaths, untilBalanced } from '../harness.ts';
@@ -131,7 +131,7 @@ describe('systems that share PostgreSQL', () => {
     for (const value of [1, 2]) await ledger.send({ type: 'add', value }, PATIENT);
     expect(await codeOf(ledger.send({ type: 'add', value: 3 }, PATIENT))).to.equal('SYNOD_MAILBOX_FULL');
     await using transaction = await server().connect();
-    await ledger.send({ type: 'add', value: 4 }, { transaction });
+    await inTransaction(transaction, () => ledger.send({ type: 'add', value: 4 }, { transaction }));
     await until(async () => (await ledger.describe(PATIENT)).mailboxDepth === 3);
   });
 
@@ -173,7 +173,9 @@ describe('systems that share PostgreSQL', () => {
       await system.start('stock', { id: 's', ...PATIENT });
       for (const id of idsByShard('order')) {
         const order = await system.start('order', { id, ...PATIENT });
-        await sdk.inSpan('call', () => order.send({ type: 'ask' }, { transaction }));
+        await inTransaction(transaction, () =>
+          sdk.inSpan('call', () => order.send({ type: 'ask' }, { transaction })),
+        );
         await order.waitFor((snapshot) => snapshot.matches('paid'), PATIENT);
       }
     }

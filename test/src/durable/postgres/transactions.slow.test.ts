@@ -9,7 +9,7 @@ import { placeAmong } from '../../../../src/durable/messages/placement.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import fc from '../../../fast-check.ts';
 import { moduleBeside } from '../../../files.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { untilBalanced } from '../harness.ts';
@@ -71,7 +71,9 @@ describe("operations in the application's transactions", () => {
     await using own = new Deployment(server());
     const worker = await own.open();
     await using transaction = await server().connect();
-    await worker.get('ledger', 'missing').send({ type: 'add', value: 1 }, { transaction });
+    await inTransaction(transaction, () =>
+      worker.get('ledger', 'missing').send({ type: 'add', value: 1 }, { transaction }),
+    );
     await until(() => own.warnings.some(({ code }) => code === 'SYNOD_DEAD_LETTER'));
   });
 
@@ -118,7 +120,7 @@ describe("operations in the application's transactions", () => {
         for (const [name, call] of Object.entries(calls))
           for (const id of idsByShard('ledger', `${name} ${way}`)) {
             expect(await codeOf(call(id))).to.equal('SYNOD_NO_SUCH_ACTOR');
-            await start(client, id);
+            await inTransaction(client, () => start(client, id));
             expect((await call(id)).status).to.equal('active');
           }
         deadLetters.length = 0;
@@ -127,11 +129,11 @@ describe("operations in the application's transactions", () => {
       it('precede a later start or deletion of their actor', async () => {
         await using client = await server().connect();
         for (const id of idsByShard('ledger', `lifecycle ${way}`)) {
-          await start(client, id);
-          await add(client, id, 'first');
+          await inTransaction(client, () => start(client, id));
+          await inTransaction(client, () => add(client, id, 'first'));
           const ledger = await system.start('ledger', { id, ...PATIENT });
           expect((await ledger.getSnapshot(PATIENT)).context.entries).to.deep.equal(['first']);
-          await add(client, id, 'last');
+          await inTransaction(client, () => add(client, id, 'last'));
           await ledger.delete(PATIENT);
           await system.start('ledger', { id, ...PATIENT });
           expect(await entriesOf(id)).to.deep.equal([]);
@@ -173,7 +175,7 @@ describe("operations in the application's transactions", () => {
         const [missing, finished] = [`missing ${way}`, await started('finished')];
         await system.get('ledger', finished).ask({ type: 'finish' }, PATIENT);
         await using client = await server().connect();
-        for (const id of [missing, finished]) await add(client, id, 1);
+        for (const id of [missing, finished]) await inTransaction(client, () => add(client, id, 1));
         const expected = [`ledger/${missing} add: noActor`, `ledger/${finished} add: ended`];
         await until(() => deadLetters.length >= expected.length);
         expect(deadLetters.splice(0)).to.have.members(expected);
@@ -183,13 +185,13 @@ describe("operations in the application's transactions", () => {
         const [id, role] = [await started('granted'), server().newSchema()];
         await server().query(`CREATE ROLE ${role} LOGIN; GRANT USAGE ON SCHEMA ${schema} TO ${role}`);
         await using client = await server().connect(server().url.replace('//postgres', `//${role}`));
-        expect((await rejectionOf(Promise.resolve(add(client, id, 'denied')))).message).to.include(
-          'permission denied',
-        );
+        expect(
+          (await rejectionOf(inTransaction(client, () => add(client, id, 'denied')))).message,
+        ).to.include('permission denied');
         await server().query(
           `GRANT INSERT ON ${schema}.inbox TO ${role}; GRANT SELECT ON ${schema}.settings TO ${role}`,
         );
-        await add(client, id, 'granted');
+        await inTransaction(client, () => add(client, id, 'granted'));
         expect(await entriesOf(id)).to.deep.equal(['granted']);
       });
     });
@@ -235,7 +237,7 @@ describe("operations in the application's transactions", () => {
       await using transaction = await server().connect();
       // A periodic read of the inbox may come first by chance.
       for (const value of numbers(5)) {
-        await ledger[method]({ transaction });
+        await inTransaction(transaction, () => ledger[method]({ transaction }));
         await system.start('ledger', { id, ...PATIENT });
         await ledger.ask({ type: 'add', value }, PATIENT);
         expect(await entriesOf(id)).to.deep.equal([value]);
@@ -361,30 +363,53 @@ describe("operations in the application's transactions", () => {
     ]);
   });
 
-  it('reject a pool and a wrapper of one, but not a wrapper of a client', async () => {
+  it('reject a pool, a wrapper of one, and a client without an open transaction', async () => {
     const ledger = await system.start('ledger', { id: 'pools', ...PATIENT });
-    const pool = new pg.Pool({ connectionString: server().url });
+    // With one connection, consecutive queries of the pool share a session.
+    const pool = new pg.Pool({ connectionString: server().url, max: 1 });
     await using _ended = { [Symbol.asyncDispose]: () => pool.end() };
+    await using client = await server().connect();
     const wrap = (target: SqlTransaction): SqlTransaction => ({
       query: async (text, values) => void (await target.query(text, values)),
     });
     const add = (value: string, transaction: SqlTransaction, idempotencyKey?: string) =>
       ledger.send({ type: 'add', value }, { transaction, idempotencyKey });
-    for (const transaction of [pool, wrap(pool)])
+    async function expectRejected(transaction: SqlTransaction, problem: string): Promise<void> {
       for (const call of [
         () => system.start('ledger', { id: 'from a pool', transaction }),
-        () => add('pool', transaction),
-        () => add('pool', transaction, 'key'),
-      ])
-        expect((await rejectionOf(call())).message).to.include('transaction: received a pool');
-    await using client = await server().connect();
-    await add('without a transaction', wrap(client));
-    await client.query('BEGIN');
+        () => add('rejected', transaction),
+        () => add('rejected', transaction, 'key'),
+      ]) {
+        const { code, message } = await rejectionOf(call());
+        expect(code).to.equal('SYNOD_BAD_OPTION');
+        expect(message).to.include(problem);
+      }
+    }
+    await expectRejected(pool, 'transaction: received a pool');
+    for (const transaction of [client, wrap(client), wrap(pool)])
+      await expectRejected(transaction, 'has no open transaction');
+    await Promise.all([client.query('BEGIN'), add('behind a BEGIN', client)]);
+    await client.query('COMMIT; BEGIN');
     await Promise.all([add('not awaited', wrap(client)), client.query('ROLLBACK; BEGIN')]);
     await add('committed', wrap(client), 'key');
     await client.query('COMMIT');
-    expect(await entriesOf('pools')).to.deep.equal(['without a transaction', 'committed']);
+    await expectRejected(client, 'has no open transaction');
+    expect(await entriesOf('pools')).to.deep.equal(['behind a BEGIN', 'committed']);
     expect((await system.count({ idPrefix: 'from a pool' }, PATIENT)).total).to.equal(0);
+  });
+
+  it('need one statement in the open transaction of a `pg` client', async () => {
+    await using client = await begin();
+    let statements = 0;
+    const transaction = {
+      getTransactionStatus: () => client.getTransactionStatus(),
+      query(text: string, values: unknown[]) {
+        statements += 1;
+        return client.query(text, values);
+      },
+    };
+    await system.start('ledger', { id: 'one statement', transaction });
+    expect(statements).to.equal(1);
   });
 
   for (const [name, call] of [

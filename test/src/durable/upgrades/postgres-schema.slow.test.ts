@@ -8,7 +8,7 @@ import { openSchema } from '../../../../src/durable/backends/postgres/sql/open-s
 import { migrationSql, revisionOf, schemaSql } from '../../../../src/durable/backends/postgres/sql/schema.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { usePostgres } from '../../../postgres-server.ts';
+import { inTransaction, usePostgres } from '../../../postgres-server.ts';
 import { PATIENT } from '../../../timeouts.ts';
 import { until } from '../../../until.ts';
 import { ended, Workplace } from '../../cli/synod-process.ts';
@@ -93,7 +93,7 @@ describe('the migration of a PostgreSQL schema', () => {
   it('delivers a deletion that a client has written before it', async () => {
     await using client = await connectActorSystem<Machines>(optionsOf());
     await using transaction = await server().connect();
-    await client.get('recorder', 'busy').erase({ transaction });
+    await inTransaction(transaction, () => client.get('recorder', 'busy').erase({ transaction }));
     await using system = await createActorSystem<Machines>(optionsOf());
     await until(
       async () => (await system.count({ machine: 'recorder', idPrefix: 'busy' }, PATIENT)).total === 0,

@@ -11,7 +11,7 @@ import { connectActorSystem, restoreBackup } from 'synod';
 import { schemaSql } from '../../../../src/durable/backends/postgres/sql/schema.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
-import { PostgresServer } from '../../../postgres-server.ts';
+import { inTransaction, PostgresServer } from '../../../postgres-server.ts';
 
 const SHARDS = 2;
 
@@ -28,7 +28,7 @@ rmSync(folder, { recursive: true });
   const machines = moduleBeside('./released-data-machines', import.meta.url);
   await using system = await connectActorSystem({ machines, postgres });
   await using transaction = await server.connect();
-  await system.start('recorder', { id: 'inbox', transaction });
+  await inTransaction(transaction, () => system.start('recorder', { id: 'inbox', transaction }));
   await transaction.query(`SELECT synod.send('recorder', 'inbox', '{"type": "record", "text": "json"}')`);
 }
 const dump = await server.run('pg_dump', '--data-only', '--inserts', server.url);

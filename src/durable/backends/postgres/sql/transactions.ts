@@ -1,7 +1,6 @@
 import { pack } from '../../../../../actors/encoding/codec.ts';
-import { freshId } from '../../../../../actors/platform/real-time.ts';
 import type { EncryptionOptions } from '../../../../support/keyring.ts';
-import { poolError, transactionError } from '../../../client/call-limits.ts';
+import { transactionError } from '../../../client/call-limits.ts';
 import { type Orm, type OrmTransaction, ormOf } from '../../../client/orms.ts';
 import type { ApplicationTransaction, SqlTransaction, WriteInTransaction } from '../../../client/types.ts';
 import { CANCEL_DATA } from '../../../data/event-type.ts';
@@ -25,10 +24,10 @@ interface Statement {
   readonly values: string[];
 }
 
-const SET_MARK = `SELECT set_config('synod.mark', $1, $2 = 'transaction')`;
+/** Sets a mark that ends with the transaction, and so leaves no state in the session, which would matter to a pooler. */
+const SET_MARK = `SELECT set_config('synod.mark', 'transaction', true)`;
 /** Zero if the connection has the mark, and otherwise an error. Wrappers return rows in any form, but pass errors on. */
-const checkMark = (mark: string): string =>
-  `(CASE WHEN current_setting('synod.mark', true) = ${mark} THEN '0' ELSE 'Synod: no open transaction' END)::integer`;
+const CHECK_MARK = `(CASE WHEN current_setting('synod.mark', true) = 'transaction' THEN '0' ELSE 'Synod: no open transaction' END)::integer`;
 
 /** Takes the name of the key to write with, or undefined if the schema is too old to have keys. */
 export type InboxWriter = (
@@ -102,7 +101,7 @@ function insert(transaction: ApplicationTransaction, statement: Statement): Prom
   const orm = ormOf(transaction);
   if (orm !== undefined) return insertThroughOrm(orm, transaction as OrmTransaction, statement);
   const client = transaction as SqlTransaction;
-  if (!isClientOfPg(client)) return insertOnOneConnection(client, statement);
+  if (!isKnownToBeOpen(client)) return insertIfOpen(client, statement);
   return client.query(statement.textOf('0'), statement.values);
 }
 
@@ -128,49 +127,37 @@ async function insertThroughOrm(
   { textOf, values }: Statement,
 ): Promise<unknown> {
   if (orm.rejectsAfterEnd && !orm.mayDivert) return orm.query(transaction, textOf('0'), values);
-  const marking = orm.query(transaction, `SELECT set_config('synod.mark', 'transaction', true)`, []);
+  const marking = orm.query(transaction, SET_MARK, []);
   // Otherwise both are issued together, so that no `COMMIT` comes between them. If the first had parameters, postgres.js 3
   // would put the second into the queue of the transaction, which nothing reads after its end.
   const marked = orm.mayDivert ? await marking : marking;
-  return Promise.all([marked, orm.query(transaction, textOf(checkMark(`'transaction'`)), values)]).catch(
-    (error) => {
-      if (!isMarkMissing(error)) throw error;
-      throw transactionError(
-        orm.mayDivert
-          ? `the statements of this ${orm.name} client do not share one transaction, as when an extension wraps each in its own. Pass the \`tx\` of a client without that extension`
-          : `the ${orm.name} transaction has already ended. Await the call inside \`${orm.usage}\``,
-      );
-    },
-  );
+  return Promise.all([marked, orm.query(transaction, textOf(CHECK_MARK), values)]).catch((error) => {
+    if (!isMarkMissing(error)) throw error;
+    throw transactionError(
+      orm.mayDivert
+        ? `the statements of this ${orm.name} client do not share one transaction, as when an extension wraps each in its own. Pass the \`tx\` of a client without that extension`
+        : `the ${orm.name} transaction has already ended. Await the call inside \`${orm.usage}\``,
+    );
+  });
 }
 
-function isClientOfPg(transaction: SqlTransaction): boolean {
-  return 'connectionParameters' in transaction;
+/** Returns whether the server has reported an open transaction to a client of `pg`. Older versions do not keep that report. */
+function isKnownToBeOpen(client: SqlTransaction & { getTransactionStatus?(): unknown }): boolean {
+  return client.getTransactionStatus?.() === 'T';
 }
 
 /**
- * Inserts through an object that may wrap a pool. One statement marks its connection, and the insert fails without that
- * mark. Both are issued together, so that a pool gives them different connections, and so that the application's
- * `ROLLBACK` cannot come between them.
- *
- * A mark for the transaction leaves no state in the session, which would matter to a pooler. The mark for the session is
- * for a single connection outside a transaction, where the first error has aborted nothing.
+ * Inserts through an object that may have no open transaction, or wrap a pool. One statement marks the transaction, and
+ * the insert fails without that mark. Both are issued together, so that the application's `ROLLBACK` cannot come between them.
  */
-async function insertOnOneConnection(
-  transaction: SqlTransaction,
-  { textOf, values }: Statement,
-): Promise<void> {
-  const text = textOf(checkMark(`$${values.length + 1}`));
-  for (const scope of ['transaction', 'session']) {
-    // `pg` reports an error before its connection is ready, and warns if two statements then wait.
-    if (scope === 'session') await transaction.query('SELECT 1', []);
-    const mark = scope === 'session' ? freshId() : scope;
-    const [, inserted] = await Promise.allSettled([
-      transaction.query(SET_MARK, [mark, scope]),
-      transaction.query(text, [...values, mark]),
-    ]);
-    if (inserted.status === 'fulfilled') return;
-    if (!isMarkMissing(inserted.reason)) throw inserted.reason;
-  }
-  throw poolError();
+async function insertIfOpen(client: SqlTransaction, { textOf, values }: Statement): Promise<void> {
+  const [, inserted] = await Promise.allSettled([
+    client.query(SET_MARK, []),
+    client.query(textOf(CHECK_MARK), values),
+  ]);
+  if (inserted.status === 'fulfilled') return;
+  if (!isMarkMissing(inserted.reason)) throw inserted.reason;
+  throw transactionError(
+    'the client has no open transaction, or wraps a pool, so a rollback would not undo the call. Pass the client that has run BEGIN, and await the call before COMMIT or ROLLBACK. For a call outside a transaction, omit the option',
+  );
 }
