@@ -67,7 +67,7 @@ export interface RetentionSettings {
   readonly failedMs: number;
   /**
    * Forgets the `idempotencyKey` of a call this long after its event was accepted. The value is stored with the
-   * actors, and stays in effect if you omit it later. A new system keeps keys for 24 hours.
+   * actors, and stays in effect if you omit it later. The default is 7 days, or 24 hours in a system without storage.
    *
    * The clock of the host that stores the actor measures this period. The period starts again if, at its end, a
    * request has no reply yet, or the event waits in the mailbox, in a durable function or for a retry. It also starts

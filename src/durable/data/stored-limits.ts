@@ -16,19 +16,27 @@ export interface StoredLimits {
 
 type Settings = Pick<ResolvedSettings, 'history' | 'retention'>;
 
-const DEFAULTS: StoredLimits = { keysMs: 24 * 3_600_000, historyMax: 50 };
+const DAY_MS = 86_400_000;
+/** Providers redeliver a webhook for about three days. */
+const DEFAULTS: StoredLimits = { keysMs: 7 * DAY_MS, historyMax: 50 };
+/** A shard without storage rejects new keys beyond 1 GiB, which seven keys a second would reach in a week. */
+const DEFAULTS_IN_MEMORY: StoredLimits = { ...DEFAULTS, keysMs: DAY_MS };
 const NAMES = Object.keys(DEFAULTS) as readonly (keyof StoredLimits)[];
 
 /** Returns the limits that are in effect: the given ones, or else the stored ones, or else the defaults. */
-export function limitsOf(journal: JournalView, { history, retention }: Settings): StoredLimits {
+export function limitsOf(
+  journal: JournalView,
+  { history, retention }: Settings,
+  isDurable: boolean,
+): StoredLimits {
   const historyMax = history === false ? undefined : history.eventsMax;
   const given = { keysMs: retention.keysMs, historyMax } as Partial<StoredLimits>;
-  return withDefaults(readLimits(journal), given);
+  return withDefaults(isDurable ? readLimits(journal) : DEFAULTS_IN_MEMORY, given);
 }
 
 /** Returns the writes with which a starting shard stores its limits. */
 export function openLimits(journal: JournalView, settings: Settings): JournalWrite[] {
-  return changeOf(readLimits(journal), limitsOf(journal, settings));
+  return changeOf(readLimits(journal), limitsOf(journal, settings, true));
 }
 
 /** Returns the writes that give a restored shard the highest limits of the shards in its backup. */

@@ -39,7 +39,7 @@ export function assembleState({ options }: Setup, parts: WithStorage) {
     mayHaveUnindexedRuns,
     timeMs,
   });
-  const { keysMs, historyMax } = limitsOf(journal, settings);
+  const { keysMs, historyMax } = limitsOf(journal, settings, isDurable);
   const history = settings.history && { ...settings.history, eventsMax: historyMax };
   const histories = new Histories({ history, durability }, timeMs);
   const eventsMax = emittedMaxOf(journal, settings) || undefined;

@@ -41,7 +41,7 @@ describe('testCrashes', () => {
     expect(replayed.message).to.equal(message);
   });
 
-  it('passes a repeated request with an idempotency key, which lasts for a day', async () => {
+  it('passes a repeated request with an idempotency key, which lasts for a week', async () => {
     const counter = createMachine({
       context: { count: 0 },
       on: {
@@ -57,7 +57,7 @@ describe('testCrashes', () => {
       const actor = await system.start('counter', { id: 'a' });
       const count = () => actor.request({ type: 'count' }, { idempotencyKey: 'key' });
       expect(await count()).to.equal(1);
-      await system.advance(DAY_MS - 60_000);
+      await system.advance(7 * DAY_MS - 60_000);
       expect(await count()).to.equal(1);
       await system.advance(60_000);
       expect(await count()).to.equal(2);

@@ -9,7 +9,7 @@ import { temporaryPaths } from '../harness.ts';
 import { CURRENT, ReleaseProcess } from './releases.ts';
 import { optionsFor, RELEASES } from './unfinished-work.ts';
 
-/** By default, the idempotency keys in the stored data would expire a day after it was generated. */
+/** By default, the idempotency keys in the stored data would expire a week after it was generated. */
 const RETENTION = { keysMs: 100 * 365 * 86_400_000 };
 
 describe('the data of a release whose processes were all killed', () => {

@@ -318,6 +318,16 @@ describe('calls with an idempotency key', () => {
       });
     });
 
+  it('expire after a day by default in a system without storage, whose room for keys is limited', async () => {
+    await using test = await withDesk({ isDurable: false, retention: {} });
+    const { world, request } = test;
+    expect(await request('count', 'key')).to.equal(1);
+    await world.pass(23 * 3_600_000);
+    expect(await request('count', 'key')).to.equal(1);
+    await world.pass(2 * 3_600_000);
+    expect(await request('count', 'key')).to.equal(2);
+  });
+
   it('survive a crash with their callers, and expire in slices after it', async () => {
     await using test = await withDesk({ history: false });
     const { world, desk, request, records } = test;
@@ -368,7 +378,7 @@ describe('calls with an idempotency key', () => {
       await world.until(world.system.crash(0));
       for (const write of [reshard.add(0, records), reshard.finish(0)].flat(2))
         world.host.diskOf('0').write(write);
-      await world.pass(25 * 3_600_000);
+      await world.pass(8 * 86_400_000);
       await world.until(world.system.restart(0));
       const desk = world.system.get('desk', 'a');
       await world.until(desk.ask({ type: 'release' }));
