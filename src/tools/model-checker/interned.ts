@@ -17,11 +17,6 @@ export class Interned<Value> {
     return number;
   }
 
-  /** Returns whether `key` identifies the value with this number. */
-  is(key: string, number: number): boolean {
-    return this.#numbers.get(key) === number;
-  }
-
   at(number: number): Value {
     return this.#values[number]!;
   }

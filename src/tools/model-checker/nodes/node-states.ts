@@ -10,7 +10,7 @@ import type { Claim, ClaimCollector } from '../claims.ts';
 import type { FactSets } from '../facts.ts';
 import type { Frames } from '../frames.ts';
 import { Interned } from '../interned.ts';
-import type { LoadNode, ProtocolModel } from '../protocol-model.ts';
+import type { LoadNode, ProtocolModel, StateCopy } from '../protocol-model.ts';
 import { UncheckableError } from '../user-protocol/uncheckable.ts';
 import type { Coverage, RolePart } from './coverage.ts';
 import type { Draw } from './draws.ts';
@@ -67,6 +67,11 @@ interface Origin {
 /** The state of one node, independent of the other nodes. */
 export interface NodeState {
   readonly number: number;
+  /**
+   * What a replay must reproduce. That excludes which fields share an object, because the state may have been reached
+   * from an equal one in which a field held a constant of the module instead of a copy.
+   */
+  readonly content: string;
   readonly node: string;
   readonly index: number;
   readonly phase: Phase;
@@ -219,6 +224,7 @@ export class NodeStates {
   async #down(node: string, image: DiskImage): Promise<NodeState> {
     const create = (number: number): NodeState => ({
       number,
+      content: '',
       node,
       index: this.#options.nodes.indexOf(node),
       phase: 'down',
@@ -324,8 +330,7 @@ export class NodeStates {
     await run.start(this.#options.load, events.pop()!);
     for (const event of events.reverse()) run.apply(event);
     this.#take(run);
-    if (user === undefined || this.#states.is(this.#identify(run, state.origin!).identity, state.number))
-      return run;
+    if (user === undefined || this.#identify(run, state.origin!).content === state.content) return run;
     throw new UncheckableError(
       isShifted
         ? `node ${state.node} reached another state when the same events occurred later. List every field that holds a time ` +
@@ -338,25 +343,26 @@ export class NodeStates {
   #identify(
     run: NodeRun,
     { before, event }: Origin,
-  ): { readonly identity: string; readonly image: DiskImage; readonly copy: unknown } {
+  ): { readonly content: string; readonly image: DiskImage; readonly copy: StateCopy | undefined } {
     const { name, nowMs, image, state } = run;
     const copy = this.#options.protocol.user?.copy(state, nowMs);
     // The queues of a paused node cannot be compared, so it is identified by the way in which it came to pause.
     const path = run.phase === 'idle' ? '' : `${before.number} ${keyOf(event)}`;
     return {
-      identity: `${name} ${path} ${run.draws.ids} ${this.#identities.of(copy ?? state, nowMs)} ${copy?.aliases} ${identityOfImage(image)}`,
+      content: `${name} ${path} ${run.draws.ids} ${this.#identities.of(copy ?? state, nowMs)} ${identityOfImage(image)}`,
       image,
       copy,
     };
   }
 
   #stateOf(run: NodeRun, origin: Origin): NodeState {
-    const { identity, image, copy } = this.#identify(run, origin);
+    const { content, image, copy } = this.#identify(run, origin);
     const create = (number: number): NodeState => {
       const { name: node, phase, pending, nextTimerMs } = run;
       const { actors, timers } = run.state;
       const state = {
         number,
+        content,
         node,
         index: origin.before.index,
         phase,
@@ -374,7 +380,7 @@ export class NodeStates {
       this.#keep(state, run);
       return state;
     };
-    return this.at(this.#states.numberOf(identity, create));
+    return this.at(this.#states.numberOf(`${content} ${copy?.aliases}`, create));
   }
 
   #viewOf({ state, name }: NodeRun): Pick<NodeState, 'view' | 'broken'> {

@@ -37,7 +37,7 @@ interface Family {
 /** In the unit of a search's work, which is one of its events. */
 const WORK_PER_EVENT = 12;
 /** Once this many walks of a family in a row have reached no new state, its work counts `cost` times. */
-const REPETITION = { walks: 20, cost: 30 };
+const REPETITION = { walks: 300, cost: 30 };
 /** The walks are exhausted once this many in a row have reached no new cell. */
 const FRUITLESS_MAX = 2000;
 /** The walks start over in a new model at either of these sizes, which bounds their memory. */

@@ -87,6 +87,21 @@ describe('random walks', () => {
     expect((await walk(protocol)).found!.story.lines.at(-1)).to.match(/peer sets n: \d+ → 9\d/);
   });
 
+  it('accept a context that holds either a constant or a copy of it', async () => {
+    const EMPTY = {};
+    const set = (field: string, value: () => object) =>
+      does((self) => Object.assign(self, { [field]: value(), n: self.random.integer(0, 300) }));
+    const on = {
+      go: set('a', () => EMPTY),
+      copy: set('a', () => ({})),
+      other: set('b', () => EMPTY),
+      drop: set('b', () => []),
+    };
+    const operations = Object.keys(on).map((type) => ({ to: '0/peer', message: { type } }));
+    for (const seed of [1, 2, 3])
+      expect(await walk(define({ on }, { operations }), { seed })).to.include({ undecided: undefined });
+  });
+
   it('draw different nonces in different events', async () => {
     const draw = does((self, event) => {
       const nonces = [self.random.next(), self.random.integer(0, 999_999)];
