@@ -35,7 +35,7 @@ interface AnyRequest {
   readonly options: (WaitingOptions & CancellableOptions) | undefined;
   /** The value to send, and its name in warnings. `input` and `effect` receive a copy from the time of the call. */
   readonly message?: { readonly subject: string; readonly value: unknown };
-  /** Tells the call from others with its name: its code, or else its target and the type of its event. */
+  /** Distinguishes the call from others with its name: its code, or else its target and the type of its event. */
   readonly content?: unknown;
   /** When a wait ends by itself. */
   readonly until?: number | Date | CronDelay | undefined;

@@ -2,7 +2,7 @@ import { EdnLiteral, EdnMap, EdnNumber, EdnSet, EdnTagged, Keyword } from '../fo
 import type { History } from '../history.ts';
 import { isList, textOf, type Value } from '../values.ts';
 
-/** The keys of maps are told apart only from each other, so that `{:name "name"}` stays `{ name: 'name' }`. */
+/** The keys of maps are distinguished only from each other, so that `{:name "name"}` stays `{ name: 'name' }`. */
 type Position = 'key' | 'value';
 
 interface Occurrence {

@@ -47,15 +47,15 @@ function drawSometimes(random: Random, probability: number, min: number, max: nu
 
 /** Lets a protocol make progress between its timeouts, for bugs that need several elections or view changes. */
 const patient: Temperament = {
-  share: 0.36,
+  share: 0.4,
   branches: 0.9,
   cellOf: diskCellOf,
   draw: (random) => ({
-    length: drawMagnitude(random, 25, 85),
-    seeds: pick(random, [1, 2, 4]),
+    length: drawMagnitude(random, 20, 60),
+    seeds: pick(random, [1, 1, 2]),
     nextCrash: 0.5,
-    timer: drawMagnitude(random, 0.008, 0.035),
-    request: drawMagnitude(random, 0.25, 1),
+    timer: drawMagnitude(random, 0.005, 0.025),
+    request: drawMagnitude(random, 0.4, 2),
     crash: drawSometimes(random, 0.2, 0.001, 0.005),
     stale: drawMagnitude(random, 0.01, 0.06),
     decay: drawMagnitude(random, 0.92, 0.965),
@@ -122,7 +122,7 @@ const brief: Temperament = {
 
 /** Takes long walks with widely varying weights, and uses every kind of fault. */
 const erratic: Temperament = {
-  share: 0.1,
+  share: 0.06,
   branches: 0.3,
   cellOf: diskCellOf,
   draw: (random) => ({
@@ -145,9 +145,9 @@ const erratic: Temperament = {
 
 export const TEMPERAMENTS: readonly Temperament[] = [
   patient,
-  racing(0.1, () => ({})),
-  racing(0.23, (random) => ({ crash: drawMagnitude(random, 0.007, 0.04) })),
-  racing(0.13, (random) => ({ timer: drawMagnitude(random, 0.02, 0.3) })),
+  racing(0.14, () => ({})),
+  racing(0.22, (random) => ({ crash: drawMagnitude(random, 0.007, 0.04) })),
+  racing(0.1, (random) => ({ timer: drawMagnitude(random, 0.02, 0.3) })),
   brief,
   erratic,
 ];

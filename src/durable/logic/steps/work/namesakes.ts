@@ -3,7 +3,7 @@ import type { FunctionCode } from '../definition.ts';
 import { keyOf } from '../step-log.ts';
 import type { StepName, StoredStep } from '../types.ts';
 
-/** What a step stores to be told from others with its name. */
+/** Distinguishes a stored step from others with its name. */
 export type Fingerprint = Pick<StoredStep, 'codeDigest' | 'namesakes'>;
 
 /** For each function, how often its text passes each string literal as the first of several arguments. */
