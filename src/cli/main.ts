@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 import { Command, CommanderError } from 'commander';
 import { CertificateError } from '../../actors/network/tls/tls-errors.ts';
-import { isSynodError, SynodError } from '../../actors/support/errors.ts';
+import { SynodError } from '../../actors/support/errors.ts';
 import { isError } from '../../actors/support/realms.ts';
-import { BadBackupError, UnreadableTextError } from '../errors.ts';
+import { BadBackupError, BadOptionError, UnreadableTextError } from '../errors.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exit-status.ts';
 import { versionOfPackage } from '../support/version.ts';
 import { BadHistoryError } from '../tools/checks/history.ts';
@@ -32,12 +32,10 @@ function statusOf(error: unknown): number {
   if (isError(error) && 'suppressed' in error) return statusOf(error.suppressed);
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_OK : EXIT_BAD_INPUT;
   writeError(`${messageOf(error)}\n`);
-  const isUsage = [UsageError, NotReplayableError, BadBackupError, CertificateError].some(
+  const isUsage = [UsageError, BadOptionError, NotReplayableError, BadBackupError, CertificateError].some(
     (kind) => error instanceof kind,
   );
-  // An error from another thread keeps only its code.
-  const isBadOption = isSynodError(error) && error.code === 'SYNOD_BAD_OPTION';
-  return isBadInput(error) || isUsage || isBadOption || isMistake(error) ? EXIT_BAD_INPUT : EXIT_FAILED;
+  return isBadInput(error) || isUsage || isMistake(error) ? EXIT_BAD_INPUT : EXIT_FAILED;
 }
 
 function messageOf(error: unknown): string {

@@ -2,6 +2,7 @@ import { MessageChannel } from 'node:worker_threads';
 import { realClock } from '../../../actors/platform/real-time.ts';
 import { unpackError } from '../../../actors/platform/thread-errors.ts';
 import { threadFile } from '../../../actors/platform/worker-threads.ts';
+import { BadOptionError } from '../../../actors/support/errors.ts';
 import { simulationThreads } from '../simulation/swarm/simulation-threads.ts';
 import { BadProtocolError } from '../simulation/user-protocol/mistakes.ts';
 import type { Explored, ExploreProgress } from './explore.ts';
@@ -43,8 +44,11 @@ export async function exploreOnThread(
       transferList: [port] as never,
       signal: stuck.signal,
     });
-    if ('error' in outcome) throw unpackError(outcome.error);
-    return outcome.explored;
+    if ('explored' in outcome) return outcome.explored;
+    const { code, message } = outcome.error;
+    throw code === 'SYNOD_BAD_OPTION'
+      ? new BadOptionError('protocol', settings.protocol, '', message)
+      : unpackError(outcome.error);
   } catch (error) {
     if (!stuck.signal.aborted && Object(error).code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
     throw new BadProtocolError(
