@@ -120,6 +120,7 @@ class Trial {
     const failed = (await this.#finish()).filter(({ status }) => status === 'error').map(({ id }) => id);
     ledger.lateFallbacks.clear();
     const refusals = await this.#operator.retryAll();
+    await this.#retryWaitersOfUnstored(refusals);
     const runs = await this.#finish();
     for (const { id, status } of runs.filter(({ id }) => ledger.lateFallbacks.has(id)))
       ledger.check(status !== 'done', 'no fallback runs for a repaired callee', id);
@@ -137,6 +138,18 @@ class Trial {
           refusal,
         );
       else await this.#checkUnfinished(run, runs, refusal);
+    }
+  }
+
+  /** The caller of a run that could not store a result can be retried only after that run has finished. */
+  async #retryWaitersOfUnstored(refusals: Map<string, CodedError | undefined>): Promise<void> {
+    const waiters = [...refusals].filter(
+      ([, refusal]) => refusal?.code === 'SYNOD_ACTOR_FAILED' && refusal.message.includes('cannot be saved'),
+    );
+    const depthOf = (id: string): number => this.#ledger.lineageOf(id).length;
+    for (const [id] of waiters.sort(([one], [other]) => depthOf(other) - depthOf(one))) {
+      await this.#finish();
+      refusals.set(id, await this.#refusalOf('retry', id));
     }
   }
 

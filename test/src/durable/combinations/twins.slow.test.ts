@@ -48,6 +48,8 @@ const ON_RUNS: Partial<Record<Action, (actor: Any, system: Any) => Promise<unkno
 function anonymous(value: unknown): unknown {
   const text = JSON.stringify([value], (name, part) => {
     if (/^(at|since|stack|order)$|At$/.test(name)) return typeof part;
+    // A job has a single step, which needs no digest to distinguish it from others.
+    if (name === 'codeDigest') return undefined;
     if (name === 'idempotencyKey') return part.replace(/@[^/]+/, '');
     return part instanceof Error ? (Reflect.get(part, 'code') ?? part.message) : part;
   });
