@@ -32,8 +32,10 @@ export interface Mood {
 
 /** A family of walks. */
 export interface Temperament {
-  /** Its share of the work. */
+  /** Its share of the work, relative to the others. */
   readonly share: number;
+  /** Its share if no timer runs in the initial state. Such a protocol has no leader whose failure it must detect. */
+  readonly shareWithoutTimers?: number;
   /** The fraction of its walks that continue from a rare cell. */
   readonly branches: number;
   readonly cellOf: CellOf;
@@ -47,7 +49,8 @@ function drawSometimes(random: Random, probability: number, min: number, max: nu
 
 /** Lets a protocol make progress between its timeouts, for bugs that need several elections or view changes. */
 const patient: Temperament = {
-  share: 0.4,
+  share: 0.55,
+  shareWithoutTimers: 0.08,
   branches: 0.9,
   cellOf: diskCellOf,
   draw: (random) => ({
@@ -78,20 +81,20 @@ function racing(share: number, drawOthers: (random: Random) => Partial<Mood>): T
     branches: 0.8,
     cellOf: (state, before) => diskCellOf(state) + changeCellOf(state, before),
     draw: (random) => ({
-      length: drawMagnitude(random, 8, 35),
+      length: drawMagnitude(random, 5, 22),
       seeds: 1,
       nextCrash: 0.03,
       timer: 0,
-      request: drawMagnitude(random, 0.3, 1.5),
+      request: drawMagnitude(random, 0.8, 5),
       crash: 0,
       stale: 1,
-      decay: drawMagnitude(random, 0.4, 0.9),
+      decay: drawMagnitude(random, 0.65, 1),
       routine: 0.02,
       duplicate: 0,
       variation: 0,
-      phase: drawMagnitude(random, 5, 40),
+      phase: drawMagnitude(random, 3, 20),
       slowNode: 0,
-      slowType: 0.02,
+      slowType: 0.1,
       ...drawOthers(random),
     }),
   };
@@ -99,7 +102,7 @@ function racing(share: number, drawOthers: (random: Random) => Partial<Mood>): T
 
 /** Mixes a few timeouts and crashes into the start of a run. Most steps are then memoized. */
 const brief: Temperament = {
-  share: 0.08,
+  share: 0.09,
   branches: 0,
   cellOf: changeCellOf,
   draw: (random) => ({
@@ -122,7 +125,7 @@ const brief: Temperament = {
 
 /** Takes long walks with widely varying weights, and uses every kind of fault. */
 const erratic: Temperament = {
-  share: 0.06,
+  share: 0.05,
   branches: 0.3,
   cellOf: diskCellOf,
   draw: (random) => ({
@@ -145,9 +148,9 @@ const erratic: Temperament = {
 
 export const TEMPERAMENTS: readonly Temperament[] = [
   patient,
-  racing(0.14, () => ({})),
-  racing(0.22, (random) => ({ crash: drawMagnitude(random, 0.007, 0.04) })),
-  racing(0.1, (random) => ({ timer: drawMagnitude(random, 0.02, 0.3) })),
+  racing(0.15, () => ({})),
+  racing(0.24, (random) => ({ crash: drawMagnitude(random, 0.015, 0.08) })),
+  racing(0.09, (random) => ({ timer: drawMagnitude(random, 0.02, 0.3) })),
   brief,
   erratic,
 ];

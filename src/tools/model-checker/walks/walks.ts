@@ -3,7 +3,7 @@ import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import type { Breaks } from '../breaks.ts';
 import type { ClusterModel } from '../cluster-model.ts';
 import { type Finding, WORK } from '../search/search.ts';
-import type { WorldState } from '../world-state.ts';
+import { nextTimerMsOf, type WorldState } from '../world-state.ts';
 import { Archive } from './archive.ts';
 import { TEMPERAMENTS, type Temperament } from './temperaments.ts';
 import { startOf, walk } from './walk.ts';
@@ -28,6 +28,7 @@ export interface WalksOptions extends Pick<Terrain, 'bounds' | 'faults'> {
 interface Family {
   readonly temperament: Temperament;
   readonly archive: Archive<Position>;
+  readonly share: number;
   /** Its work so far, in which repetitions count more. */
   cost: number;
   /** The number of its walks since the last new state. */
@@ -95,8 +96,7 @@ export class Walks {
     });
     const work = WORK_PER_EVENT * (events + 1) + WORK.perNodeStep * (terrain.model.nodes.steps - steps);
     family.repetitions = isNew ? 0 : family.repetitions + 1;
-    family.cost +=
-      (family.repetitions < REPETITION.walks ? work : work * REPETITION.cost) / temperament.share;
+    family.cost += (family.repetitions < REPETITION.walks ? work : work * REPETITION.cost) / family.share;
     epoch.events += events;
     this.found = finding && { ...finding, model: terrain.model };
     this.#count += 1;
@@ -111,11 +111,14 @@ export class Walks {
       return epoch;
     const { bounds, faults, createModel } = this.#options;
     const random = this.#random;
+    const model = await createModel();
+    const hasTimers = Number.isFinite(nextTimerMsOf(model.start));
     this.#epoch = {
-      terrain: { model: await createModel(), bounds, faults, effects: new Effects(), random },
+      terrain: { model, bounds, faults, effects: new Effects(), random },
       families: TEMPERAMENTS.map((temperament) => ({
         temperament,
         archive: new Archive(random),
+        share: (hasTimers ? undefined : temperament.shareWithoutTimers) ?? temperament.share,
         cost: 0,
         repetitions: 0,
       })),
