@@ -46,8 +46,14 @@ export {
 } from './applications/chat-service/client.ts';
 export { chatroom } from './applications/chatroom/application.ts';
 export { type Chatroom, openChatroom } from './applications/chatroom/client.ts';
+export {
+  type ApplicationDefinition,
+  type DefinedApplication,
+  defineApplication,
+} from './applications/define-application.ts';
 export { kv } from './applications/key-value-store/application.ts';
 export { type KeyValueStore, openKeyValueStore } from './applications/key-value-store/client.ts';
+export type { ReadableTypedState, TypedState } from './applications/typed-state.ts';
 export type { Client } from './client/client.ts';
 export type { ClientOptions, QueryOptions } from './client/client-options.ts';
 export type { EventualClient } from './client/eventual/eventual-client.ts';

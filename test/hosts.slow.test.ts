@@ -44,8 +44,15 @@ describe('the packed package', () => {
     it(`has declarations that compile with the oldest TypeScript and XState, and --module ${options}`, async () => {
       const type = options === 'commonjs' ? 'commonjs' : 'module';
       writeFileSync(join(folder(), 'oldest/package.json'), JSON.stringify({ type }));
-      run('oldest', `${tsc} --skipDefaultLibCheck --module ${options} entries.ts typed.ts`);
+      run(
+        'oldest',
+        `${tsc} --skipDefaultLibCheck --module ${options} entries.ts typed.ts typed-application.ts`,
+      );
     });
+
+  it('rejects wrong calls to an application with the newest TypeScript', () => {
+    run('current', `${tsc} --skipLibCheck --module nodenext --declaration typed-application.ts`);
+  });
 
   it('is tested with the oldest XState and TypeScript that it claims to support', () => {
     const { xstate, typescript } = manifestIn(OLDEST_PEERS).dependencies;

@@ -7,6 +7,7 @@ import { BaseClient, type BaseClientDependencies } from './base-client.ts';
 import { type CallKind, kindOf } from './call-group.ts';
 import { type ClientOptions, QUERY_OPTIONS, type QueryOptions, WAIT_OPTIONS } from './client-options.ts';
 import type { Gateway } from './gateway.ts';
+import type { Accepted, CallOf, ResultOf } from './named-calls.ts';
 import { ProgramLink, type ProgramLinkOptions } from './program-link.ts';
 import { errorIn, Queries } from './queries.ts';
 import { Requests } from './requests.ts';
@@ -31,9 +32,15 @@ export interface VersionedAnswer<Answer> {
   readonly version: number;
 }
 
+/** The part of an application that operations need. As a property, unlike a method, `apply` has a strict parameter. */
+interface Executed<Operation, Result> extends Pick<Application<NoInfer<Operation>>, 'name' | 'check'> {
+  readonly apply: (operation: Operation, state: never) => Result;
+}
+
 /** The part of an application that queries need. */
-interface Queried<Query, Answer> extends Pick<Application<never, unknown, Query>, 'name' | 'checkQuery'> {
-  query(query: Query, ...rest: never): Answer;
+interface Queried<Query, Answer>
+  extends Pick<Application<never, unknown, NoInfer<Query>>, 'name' | 'checkQuery'> {
+  readonly query: (query: Query, state: never) => Answer;
 }
 
 const COUNT = required(whole(0));
@@ -118,11 +125,24 @@ export class Client extends BaseClient {
    * @throws SessionExpiredError if the cluster has dropped the session. The outcome is unknown.
    * @throws ResultForgottenError if the operation was applied but its result is no longer available.
    */
-  execute<Operation, Result>(
-    application: Pick<Application<Operation, Result>, 'name' | 'check'> & { apply(...input: never): Result },
-    operation: Operation,
+  execute<Operations, Type extends keyof Operations>(
+    application: Executed<NoInfer<CallOf<Operations>>, unknown> & { readonly operations: Operations },
+    operation: { readonly type: Type } & NoInfer<CallOf<Operations, Type>>,
     options?: ExecuteOptions,
-  ): Promise<Exclude<Result, { readonly refused: string }>>;
+  ): Promise<Accepted<ResultOf<Operations, Type>>>;
+  /**
+   * Applies an operation of an application that has one `apply` for all operations. Resolves once the result is
+   * durable on a majority of the nodes.
+   *
+   * @throws TimeoutError or NoQuorumError if no response arrives in time. The operation may still be applied, and
+   * calling `execute` again submits a second one.
+   * @throws RefusedError if the application rejected the operation.
+   */
+  execute<Operation, Result>(
+    application: Executed<Operation, Result>,
+    operation: NoInfer<Operation>,
+    options?: ExecuteOptions,
+  ): Promise<Accepted<Result>>;
   /**
    * Applies an operation of an application that is known only by name, or with an explicit result type. Resolves
    * once the result is durable on a majority of the nodes.
@@ -132,10 +152,11 @@ export class Client extends BaseClient {
    * @throws RefusedError if the application rejected the operation.
    */
   execute<Operation, Result>(
-    application: Pick<Application<Operation, Result>, 'name' | 'check'>,
-    operation: Operation,
+    application: Pick<Application<Operation, Result>, 'name' | 'check'> &
+      Partial<Executed<Operation, unknown>>,
+    operation: NoInfer<Operation>,
     options?: ExecuteOptions,
-  ): Promise<Exclude<Result, { readonly refused: string }>>;
+  ): Promise<Accepted<Result>>;
   execute<Operation>(
     application: Pick<Application<Operation>, 'name' | 'check'>,
     operation: Operation,
@@ -163,6 +184,23 @@ export class Client extends BaseClient {
    * @throws NoSuchNodeError instead, if `options.node` is not a node of the cluster.
    * @throws RefusedError if the application rejected the query.
    */
+  query<Named, Type extends keyof Named>(
+    application: Queried<NoInfer<CallOf<Named>>, unknown> & { readonly queries: Named },
+    query: { readonly type: Type } & NoInfer<CallOf<Named, Type>>,
+    options?: QueryOptions,
+  ): Promise<Accepted<ResultOf<Named, Type>>>;
+  /**
+   * Queries an application that has one `query` for all queries. The response is linearizable unless
+   * `options.consistency` is `'stale'`.
+   *
+   * @throws TimeoutError or NoQuorumError if no response arrives in time. The query is safe to retry.
+   * @throws RefusedError if the application rejected the query.
+   */
+  query<Query, Answer>(
+    application: Queried<Query, Answer>,
+    query: NoInfer<Query>,
+    options?: QueryOptions,
+  ): Promise<Accepted<Answer>>;
   query<Query, Answer>(
     application: Queried<Query, Answer>,
     query: Query,
@@ -191,6 +229,23 @@ export class Client extends BaseClient {
    *
    * @returns The response and its version, or undefined if the node is down or stops.
    */
+  follow<Named, Type extends keyof Named>(
+    application: Queried<NoInfer<CallOf<Named>>, unknown> & { readonly queries: Named },
+    query: { readonly type: Type } & NoInfer<CallOf<Named, Type>>,
+    newerThan: number,
+    node: number,
+  ): Promise<VersionedAnswer<Accepted<ResultOf<Named, Type>>> | undefined>;
+  /**
+   * Long-polls one node with a query of an application that has one `query` for all queries.
+   *
+   * @returns The response and its version, or undefined if the node is down or stops.
+   */
+  follow<Query, Answer>(
+    application: Queried<Query, Answer>,
+    query: NoInfer<Query>,
+    newerThan: number,
+    node: number,
+  ): Promise<VersionedAnswer<Accepted<Answer>> | undefined>;
   async follow<Query, Answer>(
     application: Queried<Query, Answer>,
     query: Query,

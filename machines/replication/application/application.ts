@@ -24,6 +24,11 @@ export interface ReadableState {
 /** Read and write access to an application's data during `apply`. */
 export interface ApplicationState extends ReadableState {
   /**
+   * The position of this operation among those that the application has applied, counted from 1. It is the same on
+   * every node, so it can serve as a revision or a fencing token. An operation that throws uses up no position.
+   */
+  readonly position: number;
+  /**
    * Sets the value of a key, or deletes the key if the value is undefined. Throws if the value is not plain data
    * or exceeds 16 MiB. The write is discarded if `apply` throws.
    */

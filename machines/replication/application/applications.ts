@@ -24,7 +24,10 @@ interface LoadedApplication {
   readonly store: ApplicationStore;
   readonly digest: ChangeDigest;
   readonly direct: DirectAccess | undefined;
-  /** The number of operations that the application has applied. */
+  /**
+   * The number of operations that the application has applied, without those that threw. `state.position` derives from
+   * it, so a change of what counts would make a node that replays an operation differ from one that has saved it.
+   */
   version: number;
 }
 
@@ -148,7 +151,7 @@ export class Applications {
     const { application, store, digest } = running;
     let result: unknown;
     try {
-      result = store.operations.run(application, detachBinaries(operation), digest);
+      result = store.operations.run(application, detachBinaries(operation), digest, running.version + 1);
       running.version += 1;
     } catch (error) {
       result = failureOf(name, error, 'SYNOD_OPERATION_FAILED');

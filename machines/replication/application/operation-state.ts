@@ -44,6 +44,7 @@ export class OperationState implements ApplicationState {
   #sorted: SortedRecords | undefined;
   #writtenBytes = 0;
   #isRunning = false;
+  #position = 0;
 
   constructor(store: Store) {
     this.#store = store;
@@ -55,7 +56,13 @@ export class OperationState implements ApplicationState {
    * @throws the operation's error, or TypeError if the result is not plain data. Nothing is written in either
    * case.
    */
-  run(application: Pick<Application, 'apply'>, operation: unknown, digest?: ChangeDigest): unknown {
+  run(
+    application: Pick<Application, 'apply'>,
+    operation: unknown,
+    digest?: ChangeDigest,
+    position: number = 1,
+  ): unknown {
+    this.#position = position;
     this.#isRunning = true;
     try {
       const result = copyResult(notAsync(application.apply(operation, this)));
@@ -70,6 +77,11 @@ export class OperationState implements ApplicationState {
       this.#isRunning = false;
       this.#clearWrites();
     }
+  }
+
+  get position(): number {
+    this.#checkRunning();
+    return this.#position;
   }
 
   get(key: string): unknown {
