@@ -1,4 +1,5 @@
 import { SynodError } from '../actors/support/errors.ts';
+import type { Rejection } from '../machines/shared/refusal.ts';
 
 export { BadOptionError, ClosedError } from '../actors/support/errors.ts';
 
@@ -248,8 +249,14 @@ export class SilentApplicationError extends SynodError {
   }
 }
 
-/** The application or its replica rejected an operation or query. `code` gives the reason. */
-export class RefusedError extends SynodError {}
+/**
+ * The application or its replica rejected an operation or query. `code` gives the reason. If the application has a bug,
+ * `stack` shows where it threw on the node.
+ */
+export class RefusedError extends SynodError {
+  /** Set if the application rejected the call deliberately, by throwing an error that has a `code`. */
+  declare readonly rejection?: Rejection;
+}
 
 /** An input file is not a text file, or its encoding cannot be determined. */
 export class UnreadableTextError extends SynodError {

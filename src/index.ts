@@ -36,6 +36,7 @@ export type {
   ApplicationState,
   ReadableState,
 } from '../machines/replication/application/application.ts';
+export type { Rejection } from '../machines/shared/refusal.ts';
 export { chatService } from './applications/chat-service/application.ts';
 export { ChatStatus } from './applications/chat-service/chat-status.ts';
 export {

@@ -15,7 +15,7 @@ const EXPECTED_OUTPUT: Record<string, readonly string[]> = {
     'size = large',
     'up: 3 of 3',
   ],
-  'own-application.ts': ['totals: 1 3 6', 'visits: 6'],
+  'own-application.ts': ['totals: 1 3 6', 'rejected: BELOW_ZERO', 'visits: 6'],
   'simulation.ts': ['colour is blue'],
   'transactions.ts': [
     'transfer: committed',

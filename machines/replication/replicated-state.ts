@@ -441,7 +441,7 @@ export class ReplicatedState {
       this.#resultBytes += estimateBytes(result);
       results[position] = this.#resultBytes > SLOT_RESULT_BYTES_MAX ? DISCARDED : result;
     }
-    return { kind: 'results', session: number, first, ...listResults(results) };
+    return { kind: 'results', session: number, first, ...listResults(results, 'caller') };
   }
 
   /**

@@ -10,7 +10,7 @@ import {
 } from '../../actors/support/options.ts';
 import type { Application } from '../../machines/replication/application/application.ts';
 import type { CallOf, Handlers, NoHandlers, ResultOf } from '../client/named-calls.ts';
-import type { AnyValues, ReadableTypedState, TypedState } from './typed-state.ts';
+import type { ReadableTypedState, TypedState } from './typed-state.ts';
 
 /** The argument of {@link defineApplication}. */
 export interface ApplicationDefinition<Operations, Queries> {
@@ -79,7 +79,7 @@ const DEFINITION = required(
  * });
  * ```
  */
-export function defineApplication<Values extends object = AnyValues>(): <
+export function defineApplication<Values extends object = Record<string, unknown>>(): <
   Operations extends Handlers<TypedState<Values>>,
   Queries extends Handlers<ReadableTypedState<Values>>,
 >(

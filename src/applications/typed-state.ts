@@ -1,8 +1,5 @@
 import type { ApplicationState } from '../../machines/replication/application/application.ts';
 
-/** The stored values of an application that does not declare them. */
-export type AnyValues = Record<string, unknown>;
-
 /**
  * The `state` of a query of `defineApplication`. `Values` maps each key, or each pattern of keys, to the type of its
  * value. The types are not checked at run time.
@@ -15,7 +12,7 @@ export type AnyValues = Record<string, unknown>;
  * }
  * ```
  */
-export interface ReadableTypedState<Values = AnyValues> {
+export interface ReadableTypedState<Values = Record<string, unknown>> {
   /** Returns the value of a key, or undefined if it has none. */
   get<Key extends keyof Values & string>(key: Key): Values[Key] | undefined;
   /**
@@ -29,7 +26,7 @@ export interface ReadableTypedState<Values = AnyValues> {
 }
 
 /** The `state` of an operation of `defineApplication`. See {@link ReadableTypedState} for `Values`. */
-export interface TypedState<Values = AnyValues>
+export interface TypedState<Values = Record<string, unknown>>
   extends ReadableTypedState<Values>,
     Pick<ApplicationState, 'position'> {
   /**

@@ -5,7 +5,7 @@ import {
   plainCopy,
 } from '../../actors/encoding/plain-data.ts';
 import { OPERATION_BYTES_MAX, packedBytesOver } from '../../machines/shared/limits.ts';
-import { isInstanceOf, isRefusal, textOf } from '../../machines/shared/refusal.ts';
+import { type FailureDetails, isInstanceOf, isRefusal, textOf } from '../../machines/shared/refusal.ts';
 import { RefusedError } from '../errors.ts';
 import { BadOperationError, OperationTooLargeError } from './application-errors.ts';
 
@@ -71,18 +71,29 @@ export function refusalIn(
   application: string,
   kind: InputKind,
   message?: string,
+  details?: FailureDetails,
 ): RefusedError | undefined {
   if (!isRefusal(output)) return undefined;
   const fallback =
     output.refused === 'SYNOD_UNKNOWN_APPLICATION'
       ? `unknown application "${application}"; the cluster's leader does not have it. Pass it to every node of the cluster`
       : `${application} rejected ${kind}: ${output.refused}`;
-  return refusedError(output.refused, message ?? fallback);
+  return refusedError(output.refused, message ?? fallback, details);
 }
 
 /**
  * Creates the error for a request that a node rejected. Adds the `SYNOD_` prefix to `code` if it is missing.
  */
-export function refusedError(code: string, message: string): RefusedError {
-  return new RefusedError(code.startsWith('SYNOD_') ? (code as `SYNOD_${string}`) : `SYNOD_${code}`, message);
+export function refusedError(
+  code: string,
+  message: string,
+  { rejection, frames }: FailureDetails = {},
+): RefusedError {
+  const prefixed: `SYNOD_${string}` = code.startsWith('SYNOD_')
+    ? (code as `SYNOD_${string}`)
+    : `SYNOD_${code}`;
+  const error = new RefusedError(prefixed, message);
+  // The client's own frames only show that a response has arrived.
+  if (frames !== undefined) error.stack = `${error.name}: ${message}\n${frames}`;
+  return rejection === undefined ? error : Object.assign(error, { rejection });
 }

@@ -229,7 +229,10 @@ function settle({ groups, skipped }: Batch, { first, answers }: Answers): void {
 }
 
 /** Returns the error contained in a query response, or undefined if the query succeeded. */
-export function errorIn(application: string, [answer, code, message]: Answer): RefusedError | undefined {
-  if (code !== undefined && code !== null) return refusedError(code, message ?? code);
+export function errorIn(
+  application: string,
+  [answer, code, message, details]: Answer,
+): RefusedError | undefined {
+  if (code !== undefined && code !== null) return refusedError(code, message ?? code, details);
   return refusalIn(answer, application, 'a query');
 }

@@ -270,7 +270,7 @@ export class Session implements GatewayUser {
   }
 
   #noteResults({ first, results, messages }: Extract<Outcome, { kind: 'results' }>, nowMs: number): void {
-    const messageAt = new Map(messages);
+    const explanations = new Map(messages?.map(([place, ...explanation]) => [place, explanation]));
     const end = first + results.length;
     for (let number = this.#groupOf(first); number < this.#groups.next; number++) {
       const group = this.#groups.at(number)!;
@@ -283,11 +283,10 @@ export class Session implements GatewayUser {
         if (!isRefusal(result)) calls.resolve(index, result);
         else if (result.refused === RESULT_FORGOTTEN)
           calls.reject(index, new ResultForgottenError(calls.what));
-        else
-          calls.reject(
-            index,
-            refusalIn(result, calls.kind.application, 'an operation', messageAt.get(operation - first))!,
-          );
+        else {
+          const [message, details] = explanations.get(operation - first) ?? [];
+          calls.reject(index, refusalIn(result, calls.kind.application, 'an operation', message, details)!);
+        }
       }
       // Count only a contiguous prefix: after a lost reply, the rest of the group is resent.
       if (from <= group.first + group.answered) group.answered = Math.max(group.answered, to - group.first);

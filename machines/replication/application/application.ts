@@ -43,7 +43,8 @@ export interface ApplicationState extends ReadableState {
  * other than `state`. Operations, results, queries and answers must be plain data that msgpack can encode.
  *
  * If `apply` throws, the operation fails on every replica and its writes are discarded. The caller receives a
- * `RefusedError` with the error's message, and with its code if that starts with `SYNOD_`. Returning exactly
+ * `RefusedError` with the error's message, and with its code if that starts with `SYNOD_`. The `code` and `data`
+ * of a deliberate rejection are in its `rejection`, and the origin of any other error in its `stack`. Returning exactly
  * `{ refused: 'SYNOD_...' }` from `apply` or `query` also gives the caller a `RefusedError`, but the writes
  * of `apply` are kept.
  *

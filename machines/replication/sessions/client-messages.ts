@@ -1,5 +1,5 @@
 import type { Address } from '../../../actors/core/address.ts';
-import type { ListedResults } from '../../shared/refusal.ts';
+import type { Explanation, ListedResults } from '../../shared/refusal.ts';
 import type { Difference } from '../replica-digests.ts';
 
 // Messages between clients and replicas. They are the same for every replication protocol.
@@ -60,7 +60,7 @@ export type Answers = {
   readonly askAgain?: true;
 };
 /** The answer to one query, or its error. */
-export type Answer = readonly [answer: unknown] | readonly [undefined, code: string, message: string];
+export type Answer = readonly [answer: unknown] | readonly [undefined, code: string, ...Explanation];
 
 /** A query that is answered once the application has applied more than `newerThan` operations. Not linearizable. */
 export type Follow = {

@@ -102,8 +102,8 @@ function answerTo(name: string, query: unknown, state: ReplicatedState): Answer 
   } catch (error) {
     if (isCorruption(error)) throw error;
     if (isInstanceOf(error, CopyTooLargeError)) return tooLargeAnswer(name);
-    const { code, message } = failureOf(name, error, 'SYNOD_QUERY_FAILED');
-    return [undefined, code, message];
+    const failure = failureOf(name, error, 'SYNOD_QUERY_FAILED');
+    return [undefined, failure.code, ...failure.explain('caller')];
   }
 }
 

@@ -282,8 +282,8 @@ function withoutLatest(session: Session, count: number): Session {
 }
 
 /*
- * The disk format is [last, discarded, used, results], followed by the error messages if any operation
- * failed. See `ListedResults`.
+ * The disk format is [last, discarded, used, results], followed by the error messages and rejections if
+ * any operation failed. See `ListedResults`.
  */
 
 function encodeSession(session: Session): Uint8Array<ArrayBuffer> {

@@ -5,6 +5,7 @@ import { ReplicatedState } from '../../../machines/replication/replicated-state.
 import type { Outcome } from '../../../machines/replication/sessions/client-messages.ts';
 import { encodeChunk } from '../../../machines/replication/sessions/command.ts';
 import { SESSIONS_MAX } from '../../../machines/replication/sessions/session-table.ts';
+import type { ListedResults } from '../../../machines/shared/refusal.ts';
 import fc from '../../fast-check.ts';
 import { addChunk, applyNext, counter, openChunk } from './counter.ts';
 
@@ -223,18 +224,14 @@ describe('ReplicatedState', () => {
       applyNext(state, openChunk());
       const outcomes = applyNext(state, addChunk(1, 1, adds));
       const why = 'application "counter" failed: Error: a counter does not go down';
-      expect(outcomes).to.deep.equal([
-        {
-          kind: 'results',
-          session: 1,
-          first: 1,
-          results: [1, { refused: 'SYNOD_OPERATION_FAILED' }, 3],
-          messages: [[1, why]],
-        },
-      ]);
+      const results = [1, { refused: 'SYNOD_OPERATION_FAILED' }, 3];
+      const stored = { kind: 'results', session: 1, first: 1, results, messages: [[1, why]] };
+      const frames = (outcomes[0] as ListedResults).messages?.[0]?.[2]?.frames;
+      expect(frames).to.match(/^ +at .*counter\.[jt]s.*$/);
+      expect(outcomes).to.deep.equal([{ ...stored, messages: [[1, why, { frames }]] }]);
       expect(state.version('counter')).to.equal(2);
       journal.commit(state.takeDirty()!, () => state.persisted());
-      expect(applyNext(onJournal(journal), addChunk(1, 1, adds))).to.deep.equal(outcomes);
+      expect(applyNext(onJournal(journal), addChunk(1, 1, adds))).to.deep.equal([stored]);
     });
 
     it('throws if the journal cannot be read during an operation', () => {

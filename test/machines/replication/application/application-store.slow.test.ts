@@ -352,7 +352,7 @@ describe('ApplicationStore', () => {
 
   it('throws if the state is used after its operation has returned', () => {
     const { store } = new Harness();
-    let state = store as ApplicationState;
+    let state!: ApplicationState;
     run(store, (given) => {
       state = given;
     });

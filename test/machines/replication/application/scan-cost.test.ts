@@ -5,7 +5,10 @@ import { Span } from '../../../../actors/encoding/span.ts';
 import { RecordMemory } from '../../../../actors/storage/cache/record-memory.ts';
 import type { JournalKey, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import type { ApplicationState } from '../../../../machines/replication/application/application.ts';
+import type {
+  ApplicationState,
+  ReadableState,
+} from '../../../../machines/replication/application/application.ts';
 import { ApplicationStore } from '../../../../machines/replication/application/application-store.ts';
 import { callsDuring } from '../../../calls-during.ts';
 
@@ -65,12 +68,12 @@ class CountedStore {
 
 const job = (number: number): string => `job/${String(number).padStart(5, '0')}`;
 
-function firstKey(state: ApplicationState, prefix: string): string | undefined {
+function firstKey(state: ReadableState, prefix: string): string | undefined {
   const [first] = state.scan(prefix);
   return first?.[0];
 }
 
-function putJobs(state: ApplicationState): void {
+function putJobs(state: Pick<ApplicationState, 'put'>): void {
   for (let number = 0; number < KEYS; number++) state.put(job((number * 7919) % KEYS), 'waiting');
 }
 

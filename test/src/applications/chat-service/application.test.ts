@@ -28,7 +28,7 @@ const { check, list, fetch } = chatServiceQuery;
 /** Opens the service with all inputs and outputs passing through msgpack, as they do for a real client. */
 function openService() {
   const journal = new MemoryJournal();
-  let state = new ApplicationStore(journal, 0, chatService.name);
+  let state = Object.assign(new ApplicationStore(journal, 0, chatService.name), { position: 1 });
   let transaction = 0;
   const applyUnchecked = (operation: unknown) =>
     unpack(pack(chatService.apply(unpack(pack(operation)) as ChatServiceOperation, state))) as ChatStatus;
@@ -57,7 +57,7 @@ function openService() {
       const writes: JournalWrite[] = [];
       state.records.takeDirty(writes, ++transaction);
       journal.commit(writes, () => undefined);
-      state = new ApplicationStore(journal, 0, chatService.name);
+      state = Object.assign(new ApplicationStore(journal, 0, chatService.name), { position: 1 });
     },
     keys: (prefix: string) => [...state.scan(prefix)].map(([key]) => key),
   };

@@ -121,13 +121,15 @@ describe('chat service pagination', () => {
     service: ChatService;
     apply: (operation: ChatServiceOperation) => void;
   } {
-    const state = new ApplicationStore(new MemoryJournal(), 0, application.name);
+    const state = Object.assign(new ApplicationStore(new MemoryJournal(), 0, application.name), {
+      position: 1,
+    });
     const apply = (operation: ChatServiceOperation) => void application.apply(operation, state);
     const client: ChatServiceClient = {
-      execute: async (_application, operation) =>
-        application.apply(operation as unknown as ChatServiceOperation, state) as never,
-      query: async (_application, query) => {
-        const answer = application.query(query as unknown as ChatServiceQuery, state.reader);
+      execute: async (_application: unknown, operation: unknown) =>
+        application.apply(operation as ChatServiceOperation, state) as never,
+      query: async (_application: unknown, query: unknown) => {
+        const answer = application.query(query as ChatServiceQuery, state.reader);
         meanwhile(apply);
         return answer as never;
       },

@@ -17,7 +17,7 @@ import {
 } from '../../../../src/applications/chatroom/application.ts';
 
 function openRoom() {
-  const state = new ApplicationStore(new MemoryJournal(), 0, chatroom.name);
+  const state = Object.assign(new ApplicationStore(new MemoryJournal(), 0, chatroom.name), { position: 1 });
   return {
     apply: (operation: ChatOperation) => {
       chatroom.check?.(operation);

@@ -17,7 +17,7 @@ import fc from '../../../fast-check.ts';
 
 /** Opens the store with all inputs and outputs passing through msgpack, as they do for a real client. */
 function openKv() {
-  const state = new ApplicationStore(new MemoryJournal(), 0, kv.name);
+  const state = Object.assign(new ApplicationStore(new MemoryJournal(), 0, kv.name), { position: 1 });
   return {
     apply: (operation: KvOperation) => {
       kv.check?.(operation);

@@ -21,7 +21,9 @@ export class FakeChatSystem implements ChatSystem {
   disposed = false;
   /** The slots of the room. Skipped slots are undefined. */
   readonly room: (ChatEntry | undefined)[] = [];
-  readonly #accounts = new ApplicationStore(new MemoryJournal(), 0, chatService.name);
+  readonly #accounts = Object.assign(new ApplicationStore(new MemoryJournal(), 0, chatService.name), {
+    position: 1,
+  });
   #waiting: (() => void)[] = [];
 
   constructor(servers: number) {
@@ -65,13 +67,13 @@ export class FakeChatSystem implements ChatSystem {
     this.calls.push('client');
     const state = this.#accounts;
     return {
-      execute: async (_application, operation) => {
+      execute: async (_application: unknown, operation: unknown) => {
         this.calls.push(`execute at ${this.room.length}`);
-        const result: unknown = chatService.apply(operation as unknown as ChatServiceOperation, state);
+        const result: unknown = chatService.apply(operation as ChatServiceOperation, state);
         return result as never;
       },
-      query: async (_application, query) => {
-        const result: unknown = chatService.query(query as unknown as ChatServiceQuery, state.reader);
+      query: async (_application: unknown, query: unknown) => {
+        const result: unknown = chatService.query(query as ChatServiceQuery, state.reader);
         return result as never;
       },
     };
