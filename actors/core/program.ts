@@ -52,6 +52,11 @@ export interface ProgramContext {
    */
   readonly timeMs?: () => number;
   /**
+   * Returns monotonic milliseconds since an arbitrary origin. Unlike {@link clock}, they also pass while the host pauses
+   * its idle nodes. Undefined if the host never does so.
+   */
+  readonly unpausedMs?: () => number;
+  /**
    * Delivers a message to a local role in a new turn, for example when asynchronous work completes. Provided
    * by every host.
    */

@@ -633,6 +633,7 @@ export class SimulatedHost implements Host {
           random,
           clock,
           timeMs,
+          unpausedMs: incarnation.unpausedMs,
           inject,
           alarm,
           startWorker: incarnation.startWorker.bind(incarnation),

@@ -178,12 +178,15 @@ export class SimulatedNode implements World {
     this.#options.clock.after(ms, this.#whileAlive(run, { event: 'turn', node: this.name }));
   }
 
+  /** Implements `ProgramContext.unpausedMs`. */
+  readonly unpausedMs = (): number => (this.#options.clock.now() + this.#aheadMs) * this.#options.clockRate;
+
   /** Implements `StartWorker`. */
   async startWorker(reference: WorkerReference): Promise<NodeWorker> {
-    const { clock, clockRate, loop, pace } = this.#options;
+    const { clock, loop, pace } = this.#options;
     const worker = new SimulatedWorker(reference, {
       // As on threads, a worker's clock does not pause.
-      clock: { ...this.clock, now: () => (clock.now() + this.#aheadMs) * clockRate },
+      clock: { ...this.clock, now: this.unpausedMs },
       timeMs: () => clock.epochMs + clock.now(),
       alarm: this.alarm,
       hop: (run) => {

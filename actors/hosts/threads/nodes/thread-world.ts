@@ -181,6 +181,7 @@ export class ThreadWorld implements World {
       starts,
       journalBytesMax,
       alarm,
+      unpausedMs: realClock.now,
       startWorker,
       processId: PROCESS_ID,
       raiseFormat: disks && ((format) => this.#raiseFormat(format)),
