@@ -193,8 +193,9 @@ export class GivenUpError extends SynodError {
     what: string,
     reason: string,
     remedy = 'Call `status()` to see the current members and leader',
+    options?: ErrorOptions,
   ) {
-    super('SYNOD_GIVEN_UP', `${what} was abandoned: ${reason}. ${remedy}`);
+    super('SYNOD_GIVEN_UP', `${what} was abandoned: ${reason}. ${remedy}`, options);
   }
 }
 

@@ -56,7 +56,7 @@ export { kv } from './applications/key-value-store/application.ts';
 export { type KeyValueStore, openKeyValueStore } from './applications/key-value-store/client.ts';
 export type { ReadableTypedState, TypedState } from './applications/typed-state.ts';
 export type { Client } from './client/client.ts';
-export type { ClientOptions, QueryOptions } from './client/client-options.ts';
+export type { ClientOptions, ExecuteOptions, QueryOptions } from './client/client-options.ts';
 export type { EventualClient } from './client/eventual/eventual-client.ts';
 export type { StoreValue } from './client/eventual/steps.ts';
 export { AbortedError } from './client/transactions/aborted-error.ts';

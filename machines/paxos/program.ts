@@ -5,6 +5,7 @@ import { type ApplicationReference, loadApplications } from '../replication/appl
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
+import { clockReader } from '../replication/sessions/key-claim.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
@@ -89,6 +90,7 @@ export const program: LoadProgram = async (world, options) => {
           nodes,
           settings,
           state,
+          readClock: clockReader(world),
           readBatch,
           unretainedSlot: lastUnretainedSlot(records.accepted, state, settings),
           recalled: recall(store, state.applied, records.accepted),

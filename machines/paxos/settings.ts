@@ -69,6 +69,8 @@ export const PAXOS_DEFAULTS: PaxosSettings = {
   decisionBytesMax: 96 * 1024 * 1024,
   snapshotIdleMs: 2000,
   queriesMax: 65_536,
+  idempotencyKeysMs: 24 * 60 * 60 * 1000,
+  idempotencyBytesMax: 1024 * 1024 * 1024,
 };
 
 /** Validation rules for the election settings, shared with Paxos Commit. */

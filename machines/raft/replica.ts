@@ -25,6 +25,7 @@ export interface ReplicaInput {
   readonly node: string;
   readonly settings: RaftSettings;
   readonly state: ReplicatedState;
+  readonly readClock: ReplicaContext['readClock'];
   /** The configuration that applies until a log entry changes it. */
   readonly initialConfiguration: Configuration;
   /** Roles to notify when the leader changes. */
@@ -80,11 +81,12 @@ export const replica: Statechart<
 }).createMachine({
   id: 'replica',
   type: 'parallel',
-  context: ({ input: { node, settings, state, initialConfiguration, programs = [] } }) => ({
+  context: ({ input: { node, settings, state, readClock, initialConfiguration, programs = [] } }) => ({
     ...newReplicaContext({
       node,
       settings,
       state,
+      readClock,
       unwrittenMax: {
         slots: LOG_ENTRIES_MAX * UNWRITTEN_SHARE,
         bytes: settings.logBytesMax * UNWRITTEN_SHARE,

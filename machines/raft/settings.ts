@@ -70,6 +70,8 @@ export const RAFT_DEFAULTS: RaftSettings = {
   catchUpBytesMax: 1024 * 1024,
   snapshotIdleMs: 2000,
   queriesMax: 65_536,
+  idempotencyKeysMs: 24 * 60 * 60 * 1000,
+  idempotencyBytesMax: 1024 * 1024 * 1024,
 };
 
 export const RAFT_RULE = optionsOf<RaftSettings>(

@@ -16,6 +16,8 @@ import type {
   Request,
   StatusRequest,
 } from './sessions/client-messages.ts';
+import { stampClaims } from './sessions/command.ts';
+import type { KeyStamp } from './sessions/key-claim.ts';
 import { answerIfNewer, answersTo, type WaitingQuery, type Watcher } from './sessions/queries.ts';
 import { isThrottled, roundBytes } from './throttle.ts';
 
@@ -212,9 +214,18 @@ function forward(context: ReplicaContext, request: Request): Effect {
   if (clients.size > CLIENTS_MAX) for (const key of clients.keys()) if (clients.delete(key)) break;
   return send<Propose>(addressOf(node, context.leaderRole), {
     type: 'propose',
-    chunk: context.state.known.rejectOthers(request.chunk),
+    chunk: stampClaims(context.state.known.rejectOthers(request.chunk), () => stampOf(context)),
     client,
   });
+}
+
+function stampOf({ readClock, state, settings }: ReplicaContext): KeyStamp {
+  return {
+    ...readClock(),
+    applied: state.applied,
+    keysMs: Math.ceil(settings.idempotencyKeysMs),
+    bytesMax: settings.idempotencyBytesMax,
+  };
 }
 
 /**

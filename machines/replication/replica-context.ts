@@ -3,6 +3,7 @@ import type { DoneEvent, PersistedEvent } from '../../actors/core/effects.ts';
 import type { Leadership, ReadConfirmed, SnapshotOffer, SnapshotPiece } from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { ClientMessage, Request } from './sessions/client-messages.ts';
+import type { ClockReading } from './sessions/key-claim.ts';
 import type { WaitingQuery, Watcher } from './sessions/queries.ts';
 import type { ReplicaSettings } from './settings.ts';
 
@@ -31,6 +32,8 @@ export interface ReplicaContext {
   readonly self: Address;
   readonly settings: ReplicaSettings;
   readonly state: ReplicatedState;
+  /** Reads the clock by which idempotency keys age while this node is the leader. */
+  readonly readClock: () => ClockReading;
   /** The store is written immediately when the unwritten part of the log exceeds this size. */
   readonly unwrittenMax: LogSize;
   /** The role, on each node, that orders commands and confirms reads. */
@@ -93,7 +96,10 @@ export interface ReplicaContext {
 }
 
 export function newReplicaContext(
-  input: Pick<ReplicaContext, 'node' | 'self' | 'settings' | 'state' | 'unwrittenMax' | 'leaderRole'> &
+  input: Pick<
+    ReplicaContext,
+    'node' | 'self' | 'settings' | 'state' | 'readClock' | 'unwrittenMax' | 'leaderRole'
+  > &
     Partial<Pick<ReplicaContext, 'programs'>>,
 ): ReplicaContext {
   return {

@@ -28,6 +28,13 @@ export interface ReplicaSettings {
   readonly snapshotIdleMs: number;
   /** Maximum number of queries waiting at a replica. */
   readonly queriesMax: number;
+  /** The minimum time for which the cluster keeps the idempotency key of an operation. The leader's value applies. */
+  readonly idempotencyKeysMs: number;
+  /**
+   * An application rejects new idempotency keys while its keys and their results have this size. The leader's value
+   * applies.
+   */
+  readonly idempotencyBytesMax: number;
   /**
    * Makes the node discard the deferred operations of each named application, up to and including a log position.
    * Use it only for operations that their leader has rejected, because others are acknowledged writes. See docs/upgrading.md.
@@ -55,5 +62,7 @@ export const LOG_RULES: Rules<ReplicaSettings & PendingSettings> = {
   catchUpBytesMax: number(1),
   snapshotIdleMs: milliseconds(1),
   queriesMax: countMax(1),
+  idempotencyKeysMs: milliseconds(1),
+  idempotencyBytesMax: number(1),
   discardDeferredUntil: recordOf(whole(1)),
 };

@@ -10,6 +10,7 @@ import { isNonNegativeInteger } from '../shared/integers.ts';
  *   session | generation | session          a client session
  *   data | generation | application | key   an application record
  *   data | generation | :deferred | key     a deferred operation (`deferred-operations.ts`)
+ *   data | generation | :keys | key         a record of idempotency keys (`idempotency-keys.ts`)
  *
  * Installing a snapshot fills a new generation, and writing the header switches to it.
  */
@@ -17,6 +18,8 @@ export const SESSION = 'session';
 export const DATA = 'data';
 /** No application can have this name. */
 export const DEFERRED = ':deferred';
+/** No application can have this name. */
+export const KEYS = ':keys';
 export const HEADER_KEY: JournalKey = ['state'];
 /** Sorts before the records of a snapshot, so that each of them is the last key when it is written. */
 export const ARRIVING_KEY: JournalKey = ['arriving'];

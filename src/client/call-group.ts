@@ -1,3 +1,6 @@
+import { addAbortListener } from 'node:events';
+import { GivenUpError } from '../errors.ts';
+
 /** Converts an operation result or query response into the value that the caller receives. */
 export type Convert = (output: never) => unknown;
 
@@ -12,6 +15,7 @@ export interface CallKind {
   readonly application: string;
   readonly timeoutMs: number;
   readonly convert: Convert | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The approximate input size limit of a group, small enough for one request and one response. */
@@ -42,6 +46,10 @@ export class CallGroup {
   readonly inputs: unknown[] = [];
   /** The estimated total size of the inputs. */
   bytes = 0;
+  /** Set by the sender once the calls can take effect, which is never the case for queries. */
+  mayTakeEffect = false;
+  /** Whether the signal was aborted before the calls could take effect. They must then never do so. */
+  isWithdrawn = false;
   readonly #settled: Promise<void>;
   #resolveSettled!: () => void;
   #outcomes: unknown[] = [];
@@ -56,6 +64,7 @@ export class CallGroup {
     this.#settled = new Promise((resolve) => {
       this.#resolveSettled = resolve;
     });
+    if (kind.signal !== undefined) this.#listenTo(kind.signal);
   }
 
   /** Whether every call has a result or an error. */
@@ -112,6 +121,14 @@ export class CallGroup {
     if (this.#deadlineMs !== undefined && this.#deadlineMs <= nowMs) this.rejectRest(errorOf);
   }
 
+  #listenTo(signal: AbortSignal): void {
+    const listener = addAbortListener(signal, () => {
+      this.isWithdrawn = !this.mayTakeEffect;
+      this.rejectRest((what) => abortError(what, signal, this.mayTakeEffect));
+    });
+    void this.#settled.then(() => listener[Symbol.dispose]());
+  }
+
   /** Returns or throws the next call's outcome. Relies on `then` callbacks running in registration order. */
   readonly #nextOutcome = (): unknown => {
     const outcome = this.#outcomes[this.#delivered];
@@ -128,7 +145,16 @@ export function kindOf(
   { name, [CONVERT]: convert }: { readonly name: string; readonly [CONVERT]?: Convert },
   timeoutMs: number,
   last: CallKind | undefined,
+  signal?: AbortSignal,
 ): CallKind {
   const isSame = last?.application === name && last.timeoutMs === timeoutMs && last.convert === convert;
-  return isSame ? last : { application: name, timeoutMs, convert };
+  return isSame && last.signal === signal ? last : { application: name, timeoutMs, convert, signal };
+}
+
+/** Returns the error for a call whose signal was aborted. */
+export function abortError(what: string, signal: AbortSignal, mayTakeEffect: boolean): GivenUpError {
+  const outcome = mayTakeEffect
+    ? 'It was already sent, so it may have taken effect, or may still take effect. Repeat it only with the same idempotency key'
+    : 'It has no effect';
+  return new GivenUpError(what, 'its signal was aborted', outcome, { cause: signal.reason });
 }

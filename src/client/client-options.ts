@@ -1,10 +1,13 @@
+import { isWellFormedString } from '../../actors/encoding/plain-data.ts';
 import {
+  abortSignal,
   anything,
   countMax,
   having,
   milliseconds,
   oneOf,
   optionsOf,
+  type Rule,
   type Rules,
   required,
   whole,
@@ -24,10 +27,29 @@ export interface ClientOptions {
   readonly inFlightMax?: number;
 }
 
+/** Options for an operation. */
+export interface ExecuteOptions {
+  /** Overrides the client's `timeoutMs` for this call. */
+  readonly timeoutMs?: number;
+  /**
+   * Aborting it rejects the call with `SYNOD_GIVEN_UP`. An operation that has not been sent yet never takes effect. One
+   * that has been sent still takes effect, as after a timeout.
+   */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Makes the call safe to repeat from any client: the application applies one operation for each key, and repetitions
+   * get its result or its error, for the setting `idempotencyKeysMs` (24 hours by default). The key has 1 to 512 bytes in
+   * UTF-8. A different operation with the same key is rejected with `SYNOD_IDEMPOTENCY_CONFLICT`.
+   */
+  readonly idempotencyKey?: string | undefined;
+}
+
 /** Options for a query. */
 export interface QueryOptions {
   /** Overrides the client's `timeoutMs` for this call. */
   readonly timeoutMs?: number;
+  /** Aborting it rejects the call with `SYNOD_GIVEN_UP`. */
+  readonly signal?: AbortSignal | undefined;
   /**
    * - `linearizable` (the default): the response reflects every operation, from any client, that completed
    *   before the query.
@@ -46,6 +68,21 @@ const WAIT_RULES = { timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY) };
 /** Validates the options of calls that accept only a timeout. */
 export const WAIT_OPTIONS = optionsOf<{ readonly timeoutMs?: number }>(WAIT_RULES);
 
+const IDEMPOTENCY_KEY_BYTES_MAX = 512;
+
+/** Validates the idempotency key of an operation, or of a call to an actor. */
+export const IDEMPOTENCY_KEY_RULE: Rule = {
+  expected: `a string of 1 to ${IDEMPOTENCY_KEY_BYTES_MAX} bytes in UTF-8`,
+  accepts: (value) =>
+    isWellFormedString(value) && value !== '' && Buffer.byteLength(value) <= IDEMPOTENCY_KEY_BYTES_MAX,
+};
+
+export const EXECUTE_OPTIONS = optionsOf<ExecuteOptions>({
+  ...WAIT_RULES,
+  signal: abortSignal,
+  idempotencyKey: IDEMPOTENCY_KEY_RULE,
+});
+
 /** Validates a client argument. */
 export const CLIENT = required(having('a client from `cluster.client()`', 'execute', 'query'));
 
@@ -58,6 +95,7 @@ export const CLIENT_OPTIONS = optionsOf({ ...CLIENT_RULES, node: anything });
 
 export const QUERY_RULES: Rules<QueryOptions> = {
   ...WAIT_RULES,
+  signal: abortSignal,
   consistency: oneOf(['linearizable', 'stale']),
   node: whole(0),
 };

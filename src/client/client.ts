@@ -4,8 +4,15 @@ import type { Follow, Followed, ReplicaStatus } from '../../machines/replication
 import { TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
 import { BaseClient, type BaseClientDependencies } from './base-client.ts';
-import { type CallKind, kindOf } from './call-group.ts';
-import { type ClientOptions, QUERY_OPTIONS, type QueryOptions, WAIT_OPTIONS } from './client-options.ts';
+import { abortError, type CallKind, kindOf } from './call-group.ts';
+import {
+  type ClientOptions,
+  EXECUTE_OPTIONS,
+  type ExecuteOptions,
+  QUERY_OPTIONS,
+  type QueryOptions,
+  WAIT_OPTIONS,
+} from './client-options.ts';
 import type { Gateway } from './gateway.ts';
 import type { Accepted, CallOf, ResultOf } from './named-calls.ts';
 import { ProgramLink, type ProgramLinkOptions } from './program-link.ts';
@@ -13,17 +20,11 @@ import { errorIn, Queries } from './queries.ts';
 import { Requests } from './requests.ts';
 import { Session } from './session.ts';
 
-const NO_OPTIONS: QueryOptions = {};
+const NO_OPTIONS: ExecuteOptions & QueryOptions = {};
 
 /** Callbacks from a client to its cluster. */
 export interface ClientDependencies extends BaseClientDependencies {
   readonly unanswered: Unanswered;
-}
-
-/** Options for an operation. */
-export interface ExecuteOptions {
-  /** Overrides the client's `timeoutMs` for this call. */
-  readonly timeoutMs?: number;
 }
 
 /** A query response that reflects the first `version` operations of the application. */
@@ -116,10 +117,11 @@ export class Client extends BaseClient {
    * nodes.
    *
    * The client resends the operation until the cluster responds, even after a timeout. Calling `execute`
-   * again submits a second operation, so read the state before retrying one that timed out.
+   * again submits a second operation, unless both calls have the same `options.idempotencyKey`.
    *
    * @throws TimeoutError or NoQuorumError if no response arrives in time. The operation may have been
    * applied, or may still be applied. Later operations from this client are ordered after it.
+   * @throws GivenUpError if `options.signal` is aborted. If the operation was already sent, it may still be applied.
    * @throws OverloadedError if too many operations are in flight. The operation was not sent.
    * @throws RefusedError if the application rejected the operation.
    * @throws SessionExpiredError if the cluster has dropped the session. The outcome is unknown.
@@ -167,10 +169,12 @@ export class Client extends BaseClient {
     try {
       this.assertOpen('an operation');
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
-      checkOptions(WAIT_OPTIONS, options);
+      checkOptions(EXECUTE_OPTIONS, options);
       application.check?.(operation);
-      this.#lastOperation = kindOf(application, options?.timeoutMs ?? this.timeoutMs, this.#lastOperation);
-      return this.#session.execute(this.#lastOperation, operation);
+      const { timeoutMs = this.timeoutMs, signal, idempotencyKey } = options ?? NO_OPTIONS;
+      if (signal?.aborted) throw abortError(`an operation of ${application.name}`, signal, false);
+      this.#lastOperation = kindOf(application, timeoutMs, this.#lastOperation, signal);
+      return this.#session.execute(this.#lastOperation, operation, idempotencyKey);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -211,8 +215,14 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(QUERY_OPTIONS, options);
       application.checkQuery?.(query);
-      const { timeoutMs = this.timeoutMs, consistency = 'linearizable', node } = options ?? NO_OPTIONS;
-      this.#lastQuery = kindOf(application, timeoutMs, this.#lastQuery);
+      const {
+        timeoutMs = this.timeoutMs,
+        consistency = 'linearizable',
+        node,
+        signal,
+      } = options ?? NO_OPTIONS;
+      if (signal?.aborted) throw abortError(`a query to ${application.name}`, signal, false);
+      this.#lastQuery = kindOf(application, timeoutMs, this.#lastQuery, signal);
       const answer =
         consistency === 'linearizable'
           ? this.#queries.askLinearizable(this.#lastQuery, query)

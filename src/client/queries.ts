@@ -87,7 +87,10 @@ export class Queries implements GatewayUser {
   }
 
   flush(): void {
-    if (this.#waiting.length > 0) this.#send(true, this.#waiting.splice(0), undefined);
+    if (this.#waiting.length === 0) return;
+    // A signal may have settled a group already.
+    const groups = this.#waiting.splice(0).filter((calls) => !calls.isSettled);
+    if (groups.length > 0) this.#send(true, groups, undefined);
   }
 
   receive(message: Message, node: string): void {

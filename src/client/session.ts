@@ -1,6 +1,13 @@
 import type { Message } from '../../actors/core/address.ts';
+import { REJECTED } from '../../machines/replication/application/known-applications.ts';
 import type { Outcome, Reply, Request } from '../../machines/replication/sessions/client-messages.ts';
-import { encodeChunk, encodeOperations, newOpenChunk } from '../../machines/replication/sessions/command.ts';
+import {
+  type ChunkPart,
+  encodeChunk,
+  encodeOperations,
+  newOpenChunk,
+} from '../../machines/replication/sessions/command.ts';
+import { claimOf, type KeyClaim } from '../../machines/replication/sessions/key-claim.ts';
 import { RESULT_FORGOTTEN, SESSION_RESULTS_MAX } from '../../machines/replication/sessions/session-table.ts';
 import { sizeMark } from '../../machines/shared/limits.ts';
 import { isRefusal } from '../../machines/shared/refusal.ts';
@@ -36,6 +43,8 @@ const FAST_RETRANSMIT_FRACTION = 1 / 16;
 /** Consecutive operations. A group is never split across chunks. */
 interface PendingGroup {
   readonly calls: CallGroup;
+  /** Set if the group is a single operation with an idempotency key. */
+  readonly claim: KeyClaim | undefined;
   /** The sequence number of the group's first operation. */
   readonly first: number;
   /** The estimated total size of all earlier operations from this client. */
@@ -97,17 +106,19 @@ export class Session implements GatewayUser {
    * Submits an operation to the cluster.
    * @throws OverloadedError, BadOperationError or OperationTooLargeError
    */
-  execute(kind: CallKind, operation: unknown): Promise<unknown> {
+  execute(kind: CallKind, operation: unknown, idempotencyKey?: string): Promise<unknown> {
     if (this.inFlight >= this.#inFlightMax)
       throw new OverloadedError(describeOperation(kind), this.#inFlightMax);
     const { copy, bytes } = plainInput(kind.application, 'an operation', operation);
+    const claim = idempotencyKey === undefined ? undefined : claimOf(idempotencyKey, copy);
     // Start a new group if another client has queued an operation since, to preserve call order across
     // clients.
     const calls =
-      this.#open?.accepts(kind, bytes) && this.#gateway.isLastEnqueued(this)
+      claim === undefined && this.#open?.accepts(kind, bytes) && this.#gateway.isLastEnqueued(this)
         ? this.#open
-        : this.#openGroup(kind);
+        : this.#openGroup(kind, claim);
     const result = calls.add(copy, bytes);
+    if (claim !== undefined) calls.seal(this.#gateway.clock.now());
     this.#bytes += bytes;
     this.#nextOperation += 1;
     this.#gateway.enqueue(this, this.#groups.next - 1);
@@ -210,13 +221,14 @@ export class Session implements GatewayUser {
     return ((endBytesOf(last) - first.startBytes) / 1024 ** 2) * EXTRA_MS_PER_MIB;
   }
 
-  #openGroup(kind: CallKind): CallGroup {
+  #openGroup(kind: CallKind, claim: KeyClaim | undefined): CallGroup {
     const nowMs = this.#gateway.clock.now();
     if (this.#groups.size === 0) this.#backoff.reset(nowMs);
     this.#open?.seal(nowMs);
     this.#open = new CallGroup(kind, describeOperation(kind));
     this.#groups.push({
       calls: this.#open,
+      claim,
       first: this.#nextOperation,
       startBytes: this.#bytes,
       answered: 0,
@@ -256,10 +268,8 @@ export class Session implements GatewayUser {
   #sendChunk(session: number, chunk: readonly PendingGroup[]): void {
     const { first } = chunk[0]!;
     const answered = Math.max(0, this.#acknowledged + 1 - first);
-    const parts = chunk.map(({ calls: { kind, inputs } }, index) => ({
-      application: kind.application,
-      operations: index === 0 && answered > 0 ? inputs.slice(answered) : inputs,
-    }));
+    const parts = chunk.map((group, index) => partOf(group, index === 0 ? answered : 0));
+    for (const { calls } of chunk) calls.mayTakeEffect = !calls.isWithdrawn;
     const numbers = { session, first: first + answered, acknowledged: this.#acknowledged };
     this.#sendRequest(encodeOperations(numbers, parts), session);
   }
@@ -351,6 +361,14 @@ export class Session implements GatewayUser {
 
 function describeOperation({ application }: CallKind): string {
   return `an operation of ${application}`;
+}
+
+/** Returns the operations of a group, without the first `skipped`. Withdrawn operations only use up their numbers. */
+function partOf({ calls, claim }: PendingGroup, skipped: number): ChunkPart {
+  const operations = skipped > 0 ? calls.inputs.slice(skipped) : calls.inputs;
+  if (!calls.isWithdrawn) return { application: calls.kind.application, operations, claim };
+  const [application, placeholder] = REJECTED;
+  return { application, operations: operations.map(() => placeholder) };
 }
 
 /** Returns the sequence number that follows the group's last operation. */

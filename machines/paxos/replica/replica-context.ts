@@ -14,6 +14,7 @@ export interface ReplicaInput {
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;
   readonly state: ReplicatedState;
+  readonly readClock: ReplicaContext['readClock'];
   /** Reads batches from the local acceptor's journal. */
   readonly readBatch?: ReadBatch;
   readonly recalled?: Recalled;

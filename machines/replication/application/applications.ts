@@ -8,12 +8,14 @@ import type { ChangeDigest } from '../change-digest.ts';
 import { UnknownApplicationError } from '../errors.ts';
 import { ReplicaDigests } from '../replica-digests.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
+import type { KeyClaim } from '../sessions/key-claim.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
 import type { DeferredRange, StateHeader } from '../state-records.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
 import { DeferredOperations } from './deferred-operations.ts';
 import { DirectAccess } from './direct-access.ts';
+import { IdempotencyKeys } from './idempotency-keys.ts';
 import { APPLICATION_NAME, KnownApplications } from './known-applications.ts';
 
 const UNKNOWN: Refusal = { refused: 'SYNOD_UNKNOWN_APPLICATION' };
@@ -39,6 +41,7 @@ export class Applications {
   readonly digests: ReplicaDigests;
   readonly known: KnownApplications;
   #deferred: DeferredOperations;
+  #keys: IdempotencyKeys;
   /** The slot up to which the deferred operations of an application are discarded. */
   readonly #discardedUntil: ReadonlyMap<string, number>;
   /** The application whose deferred operations are replayed next. */
@@ -62,6 +65,7 @@ export class Applications {
     this.digests = new ReplicaDigests(applications, () => this.isReplaying);
     this.known = new KnownApplications(applications.map(({ name }) => name));
     this.#deferred = new DeferredOperations(journal, 0);
+    this.#keys = new IdempotencyKeys(journal, 0);
     this.#discardedUntil = new Map(Object.entries(discardedUntil));
     this.#applications = applications;
     if (new Set(applications.map(({ name }) => name)).size < applications.length)
@@ -99,6 +103,7 @@ export class Applications {
   /** The approximate size of the changes that are not part of a transaction yet. */
   get dirtyBytes(): number {
     let bytes = this.#deferred.store?.dirtyBytes ?? 0;
+    bytes += this.#keys.store?.dirtyBytes ?? 0;
     for (const { store } of this.#running.values()) bytes += store.dirtyBytes;
     return bytes;
   }
@@ -118,6 +123,7 @@ export class Applications {
     this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
     this.#taking = [];
     this.#deferred = new DeferredOperations(this.#journal, generation, deferred);
+    this.#keys = new IdempotencyKeys(this.#journal, generation);
     this.#replaying = this.#nextToReplay();
   }
 
@@ -145,9 +151,10 @@ export class Applications {
    *
    * An operation of an application that this replica lacks is deferred, so its result is unknown.
    */
-  apply(slot: number, name: string, operation: unknown): unknown {
+  apply(slot: number, name: string, operation: unknown, claim?: KeyClaim): unknown {
     const running = this.#running.get(name);
-    if (running === undefined) return this.#defer(slot, name, operation);
+    if (running === undefined) return this.#defer(slot, name, operation, claim);
+    if (claim !== undefined) return this.#applyOnce(slot, name, operation, claim);
     const { application, store, digest } = running;
     let result: unknown;
     try {
@@ -172,7 +179,7 @@ export class Applications {
     const slot = this.#deferred.firstSlot(name)!;
     const operations = this.#deferred.take(name, slot);
     if (!this.#isDiscarded(name, slot)) {
-      for (const operation of operations) this.apply(slot, name, unpack(operation));
+      for (const [, operation, claim] of operations) this.apply(slot, name, unpack(operation), claim);
       this.digests.of(name).endSlot(slot);
     }
     this.#replaying = this.#nextToReplay();
@@ -226,13 +233,18 @@ export class Applications {
 
   #stores(): ApplicationStore[] {
     const stores = Array.from(this.#running.values(), ({ store }) => store);
-    return this.#deferred.store === undefined ? stores : [...stores, this.#deferred.store];
+    return [...stores, this.#deferred.store, this.#keys.store].filter((store) => store !== undefined);
   }
 
-  #defer(slot: number, name: string, operation: unknown): Refusal {
+  /** A method of its own, because a closure in {@link apply} would cost every operation an allocation. */
+  #applyOnce(slot: number, name: string, operation: unknown, claim: KeyClaim): unknown {
+    return this.#keys.applyOnce(name, slot, claim, () => this.apply(slot, name, operation));
+  }
+
+  #defer(slot: number, name: string, operation: unknown, claim?: KeyClaim): Refusal {
     // The leader gives an operation an invalid name to reject it.
     if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
-    this.#deferred.add(name, slot, operation);
+    this.#deferred.add(name, slot, operation, claim);
     this.#absent.add(name);
     return DISCARDED;
   }

@@ -1,5 +1,6 @@
 import { pack } from '../../../actors/encoding/codec.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
+import type { KeyClaim } from '../sessions/key-claim.ts';
 import { DEFERRED, type DeferredRange } from '../state-records.ts';
 import { ApplicationStore } from './application-store.ts';
 
@@ -15,7 +16,7 @@ const CACHE_BYTES_MAX = 1024 * 1024;
 const NUMBER_DIGITS = 16;
 
 /** The operation is encoded on its own, because it may be nested as deeply as a whole record. */
-type DeferredRecord = readonly [slot: number, operation: Uint8Array];
+type DeferredRecord = readonly [slot: number, operation: Uint8Array, claim?: KeyClaim];
 
 /** The numbers of an application's records. `first` is always less than `end`. */
 interface Queue {
@@ -46,10 +47,11 @@ export class DeferredOperations {
     return Array.from(this.#queues, ([application, { first, end }]) => [application, first, end]);
   }
 
-  add(application: string, slot: number, operation: unknown): void {
+  add(application: string, slot: number, operation: unknown, claim?: KeyClaim): void {
     const queue = this.#queues.get(application) ?? { first: 0, end: 0 };
     this.#queues.set(application, queue);
-    const record = pack([slot, pack(operation)] satisfies DeferredRecord);
+    const fields = [slot, pack(operation)] as const;
+    const record = pack((claim === undefined ? fields : [...fields, claim]) satisfies DeferredRecord);
     this.#records.write(keyOf(application, queue.end++), record, record.byteLength);
   }
 
@@ -58,12 +60,12 @@ export class DeferredOperations {
     return this.#first(application)?.[0];
   }
 
-  /** Removes and returns the application's encoded operations of the slot that {@link firstSlot} returns. */
-  take(application: string, slot: number): Uint8Array[] {
+  /** Removes and returns the application's records of the slot that {@link firstSlot} returns. */
+  take(application: string, slot: number): DeferredRecord[] {
     const queue = this.#queues.get(application)!;
-    const operations: Uint8Array[] = [];
+    const operations: DeferredRecord[] = [];
     for (let record = this.#first(application); record?.[0] === slot; record = this.#first(application)) {
-      operations.push(record[1]);
+      operations.push(record);
       this.#records.delete(keyOf(application, queue.first++));
       if (queue.first === queue.end) this.#queues.delete(application);
     }

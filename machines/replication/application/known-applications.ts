@@ -1,7 +1,6 @@
 import { pack } from '../../../actors/encoding/codec.ts';
-import { BadChunkError } from '../errors.ts';
 import {
-  decodeChunk,
+  decodeIfOperations,
   encodeChunk,
   isOnlyFor,
   type NamedOperation,
@@ -21,7 +20,7 @@ export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
  * Takes the place of a rejected operation, whose number in its session must still be used up. No application can have
  * this name, so the replicas of every release reject it.
  */
-const REJECTED: NamedOperation = ['', null];
+export const REJECTED: NamedOperation = ['', null];
 
 /** The names of the applications that a node has. Finds the operations for other applications in encoded chunks. */
 export class KnownApplications {
@@ -54,12 +53,6 @@ export class KnownApplications {
   /** Decodes a chunk, unless it cannot have an operation for another application. */
   #decodeIfNeeded(bytes: Uint8Array): OperationsChunk | undefined {
     if (this.#packedNames.some((name) => isOnlyFor(bytes, name))) return undefined;
-    try {
-      const chunk = decodeChunk(bytes);
-      return chunk.kind === 'operations' ? chunk : undefined;
-    } catch (error) {
-      if (error instanceof BadChunkError) return undefined;
-      throw error;
-    }
+    return decodeIfOperations(bytes);
   }
 }

@@ -3,9 +3,10 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { PackedReader } from '../../../actors/encoding/packed-reader.ts';
 import { isIntegerAtLeast } from '../../shared/integers.ts';
 import { BadChunkError } from '../errors.ts';
+import { decodeClaim, encodeClaim, type KeyClaim, type KeyStamp } from './key-claim.ts';
 
-/** An operation together with the name of its application. */
-export type NamedOperation = readonly [application: string, operation: unknown];
+/** An operation together with the name of its application, and its idempotency key if it has one. */
+export type NamedOperation = readonly [application: string, operation: unknown, claim?: KeyClaim];
 
 /** Opens a session (RegisterClient in the Raft thesis, section 6.3). The reply carries the same nonce. */
 export interface OpenChunk {
@@ -51,11 +52,13 @@ export const OFFSET_MIN = 2 ** 40;
 const OFFSET_MAX = 2 ** 52;
 
 /*
- * The wire format. In the third form, each i is the index of an operation's application.
+ * The wire format. In the third form, each i is the index of an operation's application. The fourth form adds the
+ * claim of each operation, or null if it has no idempotency key.
  *
  *   [0, nonce, offset]
  *   [1, session, first, acknowledged, [operation, ...], application]
  *   [1, session, first, acknowledged, [operation, ...], [application, ...], [i, ...]]
+ *   [1, session, first, acknowledged, [operation, ...], [application, ...], [i, ...], [claim, ...]]
  *   [2, session]
  */
 const OPEN = 0;
@@ -63,6 +66,8 @@ const OPERATIONS = 1;
 const CLOSE = 2;
 /** The first byte of the second form: msgpack's tag for an array of six items. */
 const SIX_ITEMS = 0x96;
+/** The first byte of the fourth form. */
+const EIGHT_ITEMS = 0x98;
 
 /** Returns a request for a session whose number no other client has had, even before a restore. */
 export function newOpenChunk(nonce: string, random: Pick<Random, 'integer'>): OpenChunk {
@@ -78,23 +83,65 @@ export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
   if (chunk.kind === 'close') return pack([CLOSE, checkedSession(chunk.session)]);
   return encodeOperations(
     chunk,
-    chunk.operations.map(([application, operation]) => ({ application, operations: [operation] })),
+    chunk.operations.map(([application, operation, claim]) => ({
+      application,
+      operations: [operation],
+      claim,
+    })),
   );
+}
+
+/** Consecutive operations of one application. A part with a claim has one operation. */
+export interface ChunkPart {
+  readonly application: string;
+  readonly operations: readonly unknown[];
+  readonly claim?: KeyClaim | undefined;
 }
 
 /** Encodes a chunk from operations that are grouped by application. */
 export function encodeOperations(
   { session, first, acknowledged }: ChunkNumbers,
-  parts: readonly { readonly application: string; readonly operations: readonly unknown[] }[],
+  parts: readonly ChunkPart[],
 ): Uint8Array<ArrayBuffer> {
   const all = parts.length === 1 ? parts[0]!.operations : parts.flatMap(({ operations }) => operations);
   checkNumbers(session, first, acknowledged, all.length);
   const names = [...new Set(parts.map(({ application }) => application))];
-  if (names.length === 1) return pack([OPERATIONS, session, first, acknowledged, all, names[0]]);
+  const hasClaims = parts.some(({ claim }) => claim !== undefined);
+  if (names.length === 1 && !hasClaims)
+    return pack([OPERATIONS, session, first, acknowledged, all, names[0]]);
   const indexes = parts.flatMap(({ application, operations }) =>
     operations.map(() => names.indexOf(application)),
   );
-  return pack([OPERATIONS, session, first, acknowledged, all, names, indexes]);
+  const fields = [OPERATIONS, session, first, acknowledged, all, names, indexes];
+  if (!hasClaims) return pack(fields);
+  const claims = parts.flatMap(({ claim, operations }) =>
+    operations.map(() => (claim === undefined ? null : encodeClaim(claim))),
+  );
+  return pack([...fields, claims]);
+}
+
+/** Returns the chunk with a stamp on each of its claims. Takes constant time if it has none. */
+export function stampClaims(bytes: Uint8Array, newStamp: () => KeyStamp): Uint8Array {
+  if (bytes[0] !== EIGHT_ITEMS) return bytes;
+  const chunk = decodeIfOperations(bytes);
+  if (chunk === undefined) return bytes;
+  const stamp = newStamp();
+  const operations = chunk.operations.map((named): NamedOperation => {
+    const [application, operation, claim] = named;
+    return claim === undefined ? named : [application, operation, { ...claim, stamp }];
+  });
+  return encodeChunk({ ...chunk, operations });
+}
+
+/** Decodes a chunk of operations. Returns undefined if the chunk is invalid or of another kind. */
+export function decodeIfOperations(bytes: Uint8Array): OperationsChunk | undefined {
+  try {
+    const chunk = decodeChunk(bytes);
+    return chunk.kind === 'operations' ? chunk : undefined;
+  } catch (error) {
+    if (error instanceof BadChunkError) return undefined;
+    throw error;
+  }
 }
 
 /**
@@ -112,7 +159,7 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   const parts: readonly unknown[] = decoded;
   if (parts[0] === OPEN && parts.length <= 3) return checkedOpen(parts[1], parts[2]);
   if (parts[0] === CLOSE && parts.length === 2) return { kind: 'close', session: checkedSession(parts[1]) };
-  if (parts[0] === OPERATIONS && (parts.length === 6 || parts.length === 7)) return decodeOperations(parts);
+  if (parts[0] === OPERATIONS && parts.length >= 6 && parts.length <= 8) return decodeOperations(parts);
   throw new BadChunkError('a chunk has an unknown kind');
 }
 
@@ -157,10 +204,26 @@ export function scanChunk(bytes: Uint8Array): ScannedChunk | undefined {
 }
 
 function decodeOperations(parts: readonly unknown[]): OperationsChunk {
-  const [, session, first, acknowledged, list, applications, indexes] = parts;
+  const [, session, first, acknowledged, list, applications, indexes, claims] = parts;
   if (!Array.isArray(list)) throw new BadChunkError('the operations of a chunk are not an array');
   const numbers = checkNumbers(session, first, acknowledged, list.length);
-  return { kind: 'operations', ...numbers, operations: nameOperations(list, applications, indexes) };
+  const named = nameOperations(list, applications, indexes);
+  return {
+    kind: 'operations',
+    ...numbers,
+    operations: parts.length === 8 ? withClaims(named, claims) : named,
+  };
+}
+
+function withClaims(operations: readonly NamedOperation[], claims: unknown): NamedOperation[] {
+  if (!Array.isArray(claims) || claims.length !== operations.length)
+    throw new BadChunkError('a chunk does not say which of its operations have idempotency keys');
+  return operations.map((named, position) => {
+    if (claims[position] === null) return named;
+    const claim = decodeClaim(claims[position]);
+    if (claim === undefined) throw new BadChunkError('a chunk has an invalid idempotency key');
+    return [named[0], named[1], claim];
+  });
 }
 
 function nameOperations(list: readonly unknown[], applications: unknown, indexes: unknown): NamedOperation[] {

@@ -1,7 +1,7 @@
 import { checkOption, checkOptions, countMax, optionsOf } from '../../../actors/support/options.ts';
 import { CONVERT } from '../../client/call-group.ts';
 import { Client } from '../../client/client.ts';
-import type { QueryOptions } from '../../client/client-options.ts';
+import type { ExecuteOptions, QueryOptions } from '../../client/client-options.ts';
 import { CLIENT, QUERY_RULES } from '../../client/client-options.ts';
 import { ClosedError } from '../../errors.ts';
 import { type KvOperation, type KvPage, type KvValue, kv, kvOperation, kvQuery } from './application.ts';
@@ -26,9 +26,9 @@ export interface KeyValueStore {
    */
   get(key: string, options?: QueryOptions): Promise<KvValue | undefined>;
   /** Sets a key unconditionally. */
-  put(key: string, value: KvValue, options?: WaitOptions): Promise<void>;
+  put(key: string, value: KvValue, options?: ExecuteOptions): Promise<void>;
   /** Deletes a key, and returns whether it existed. */
-  delete(key: string, options?: WaitOptions): Promise<boolean>;
+  delete(key: string, options?: ExecuteOptions): Promise<boolean>;
   /**
    * Sets a key if its current value is `expected`, and returns whether it did. Pass undefined to require that
    * the key has no value.
@@ -37,7 +37,7 @@ export interface KeyValueStore {
     key: string,
     expected: KvValue | undefined,
     value: KvValue,
-    options?: WaitOptions,
+    options?: ExecuteOptions,
   ): Promise<boolean>;
   /**
    * Iterates over the entries whose keys start with `prefix`, ordered by the UTF-8 bytes of the keys. Entries

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
-import { IDEMPOTENCY_KEY_RULE } from '../../durable/client/call-limits.ts';
+import { IDEMPOTENCY_KEY_RULE } from '../../client/client-options.ts';
 import { BadOptionError } from '../../errors.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';

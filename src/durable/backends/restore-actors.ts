@@ -11,6 +11,7 @@ import {
   EMPTY_HEADER,
   encodeHeader,
   HEADER_KEY,
+  KEYS,
 } from '../../../machines/replication/state-records.ts';
 import { piecesOf, type Source, type ThreadPage } from '../../cluster/backup/backup-file.ts';
 import type { ActorBackups } from '../../cluster/backup/restore-backup.ts';
@@ -101,7 +102,8 @@ export async function* replicaToThreads(
     const records: StoredRecord[] = [];
     for (const [[table, application, key], payload] of openChunk(chunk)) {
       if (table === HEADER_KEY[0]) checkNoneDeferred(payload);
-      if (table !== DATA) continue;
+      // Like the sessions, the keys of `execute` mean nothing without a cluster.
+      if (table !== DATA || application === KEYS) continue;
       if (application !== ACTORS) throw otherApplication(application);
       isEmpty = false;
       const value = unpack(payload);

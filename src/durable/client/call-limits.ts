@@ -7,7 +7,6 @@ import {
   type Rule,
   type Rules,
 } from '../../../actors/support/options.ts';
-import { ACTOR_ID } from '../logic/addressing.ts';
 import { type OrmTransaction, ormOf } from './orms.ts';
 import type { WaitOptions } from './types.ts';
 
@@ -50,7 +49,6 @@ export const TRANSACTION_RULE: Rule = {
       );
   },
 };
-export const IDEMPOTENCY_KEY_RULE: Rule = { ...ACTOR_ID, isRequired: false };
 const WAIT_OPTIONS = optionsOf<WaitOptions>(WAIT_RULES);
 
 /**

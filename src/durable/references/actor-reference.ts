@@ -14,8 +14,9 @@ import {
   whole,
 } from '../../../actors/support/options.ts';
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
+import { IDEMPOTENCY_KEY_RULE } from '../../client/client-options.ts';
 import type { ActorClient } from '../client/actor-client.ts';
-import { IDEMPOTENCY_KEY_RULE, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
+import { limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
 import { NoSuchActorError } from '../client/errors.ts';
 import { describeActor } from '../client/outcomes.ts';
 import type {

@@ -32,6 +32,7 @@ export function replicaOn(store = new MemoryJournal(), overrides: Partial<RaftSe
     node: '0',
     settings: settings(overrides),
     state,
+    readClock: () => ({ clock: 'stopped', readingMs: 0 }),
     initialConfiguration: INITIAL_CONFIGURATION,
   };
   const role = new RoleDriver(replica, '0/replica', input);

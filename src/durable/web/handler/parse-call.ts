@@ -2,7 +2,7 @@
 import type { EventObject } from 'xstate';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { checkOption } from '../../../../actors/support/options.ts';
-import { IDEMPOTENCY_KEY_RULE } from '../../client/call-limits.ts';
+import { IDEMPOTENCY_KEY_RULE } from '../../../client/client-options.ts';
 import { ACTOR_ID } from '../../logic/addressing.ts';
 import type { ActorReference } from '../../references/actor-reference.ts';
 import { jsonReader, matching, TAGS } from '../json.ts';

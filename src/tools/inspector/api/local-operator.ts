@@ -10,8 +10,9 @@ import {
   text,
   whole,
 } from '../../../../actors/support/options.ts';
+import { IDEMPOTENCY_KEY_RULE } from '../../../client/client-options.ts';
 import type { ActorClient } from '../../../durable/client/actor-client.ts';
-import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../durable/client/call-limits.ts';
+import { limitsOf } from '../../../durable/client/call-limits.ts';
 import { ActorFailedError } from '../../../durable/client/errors.ts';
 import { describeActor } from '../../../durable/client/outcomes.ts';
 import type { WaitOptions } from '../../../durable/client/types.ts';

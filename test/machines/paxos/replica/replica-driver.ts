@@ -27,6 +27,7 @@ export function replicaOn(journal = new MemoryJournal(), overrides: Partial<Paxo
     nodes: NODES,
     settings: settings(overrides),
     state,
+    readClock: () => ({ clock: 'stopped', readingMs: 0 }),
     readBatch: batchReader(journal),
     nonce: 0,
     floorAtStart: loadAcceptorRecords(journal).floor,
