@@ -3,6 +3,7 @@ import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
+import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
@@ -56,6 +57,7 @@ export const program: LoadProgram = async (world, options) => {
     state,
     world,
   );
+  const { drain, onSaved } = drainAndSave(programs.drain, world);
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;
   const nonce = memory === 'new' && !hasLostJournal ? 0 : random.integer(1, NONCE_MAX);
   const isNew = !hasLostJournal && compareBallots(records.ballot, LOWEST_BALLOT) === 0;
@@ -95,6 +97,7 @@ export const program: LoadProgram = async (world, options) => {
           nonce,
           floorAtStart: records.floor,
           programs: Object.keys(programs.roles),
+          onSaved,
         } satisfies ReplicaInput,
       },
       {
@@ -117,6 +120,6 @@ export const program: LoadProgram = async (world, options) => {
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
-    ...(programs.drain && { drain: programs.drain }),
+    drain,
   };
 };

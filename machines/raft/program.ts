@@ -3,6 +3,7 @@ import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
+import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
@@ -77,6 +78,7 @@ export const program: LoadProgram = async (world, options) => {
     state,
     world,
   );
+  const { drain, onSaved } = drainAndSave(programs.drain, world);
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
     keepAlives: ['heartbeat', 'heartbeatReply', ...PROGRAM_KEEP_ALIVES],
@@ -116,11 +118,12 @@ export const program: LoadProgram = async (world, options) => {
           state,
           initialConfiguration: initialConfiguration(nodes),
           programs: Object.keys(programs.roles),
+          onSaved,
         } satisfies ReplicaInput,
       },
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
-    ...(programs.drain && { drain: programs.drain }),
+    drain,
   };
 };

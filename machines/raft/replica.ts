@@ -2,6 +2,8 @@ import { addressOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../actors/xstate/library.ts';
 import * as clients from '../replication/replica-clients.ts';
+import * as close from '../replication/replica-closing.ts';
+import { closing } from '../replication/replica-closing.ts';
 import {
   newReplicaContext,
   type ReplicaContext,
@@ -21,7 +23,7 @@ import type { Durable, HandOver, Installed, RaftReplicaMessage } from './message
 import { type Anchor, anchorAfter, LOG_ENTRIES_MAX, toAnchor } from './records.ts';
 import type { RaftSettings } from './settings.ts';
 
-export interface ReplicaInput {
+export interface ReplicaInput extends Pick<ReplicaContext, 'onSaved'> {
   readonly node: string;
   readonly settings: RaftSettings;
   readonly state: ReplicatedState;
@@ -56,8 +58,9 @@ export const replica: Statechart<
   ReplicaInput
 > = setup({
   types: {} as { context: RaftReplicaContext; events: Arguments['event']; input: ReplicaInput },
-  guards: { ...replay.guards, ...snapshots.guards, ...writing.guards },
+  guards: { ...close.guards, ...replay.guards, ...snapshots.guards, ...writing.guards },
   actions: {
+    ...close.actions,
     ...replay.actions,
     ...clients.actions,
     ...snapshots.actions,
@@ -80,7 +83,7 @@ export const replica: Statechart<
 }).createMachine({
   id: 'replica',
   type: 'parallel',
-  context: ({ input: { node, settings, state, initialConfiguration, programs = [] } }) => ({
+  context: ({ input: { node, settings, state, initialConfiguration, ...input } }) => ({
     ...newReplicaContext({
       node,
       settings,
@@ -91,7 +94,7 @@ export const replica: Statechart<
       },
       self: addressOf(node, 'replica'),
       leaderRole: 'server',
-      programs,
+      ...input,
     }),
     settings,
     anchor: state.anchor === null ? { term: 0, configuration: initialConfiguration } : toAnchor(state.anchor),
@@ -134,6 +137,7 @@ export const replica: Statechart<
       },
     },
     writeBehind,
+    closing,
     ageing: {
       initial: 'waiting',
       states: {

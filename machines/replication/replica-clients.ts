@@ -207,6 +207,7 @@ function forward(context: ReplicaContext, request: Request): Effect {
     return send<Request>(addressOf(leader!, 'replica'), request);
   }
   const client = request.client!;
+  if (mustWait(context, request.chunk)) return reject(client);
   clients.delete(request.key);
   clients.set(request.key, client);
   if (clients.size > CLIENTS_MAX) for (const key of clients.keys()) if (clients.delete(key)) break;
@@ -215,6 +216,11 @@ function forward(context: ReplicaContext, request: Request): Effect {
     chunk: context.state.known.rejectOthers(request.chunk),
     client,
   });
+}
+
+/** Returns whether the leader must keep a chunk out of the log for now. Its client sends it again. */
+function mustWait({ closing, state }: ReplicaContext, chunk: Uint8Array): boolean {
+  return closing !== undefined && state.known.hasAny(chunk, state.known.deployed);
 }
 
 /**
@@ -230,6 +236,11 @@ function rejectWaiting({ clients }: ReplicaContext): Effect[] {
 /** Sends an outcome to its client. Only the replica that proposed the command knows the client. */
 function replyTo(context: ReplicaContext, outcome: Outcome): Effect[] {
   if (outcome.kind === 'malformed') return [];
+  if (outcome.kind === 'barrier') {
+    context.clients.delete(outcome.nonce);
+    if (context.closing?.barrier === outcome.nonce) context.closing.barrier = undefined;
+    return [];
+  }
   const client = context.clients.get(outcome.kind === 'opened' ? outcome.nonce : outcome.session);
   if (outcome.kind === 'opened') context.clients.delete(outcome.nonce);
   if (outcome.kind === 'closed') context.clients.delete(outcome.session);

@@ -1,6 +1,6 @@
 import type { Address, Received } from '../../actors/core/address.ts';
 import type { DoneEvent, PersistedEvent } from '../../actors/core/effects.ts';
-import type { Leadership, ReadConfirmed, SnapshotOffer, SnapshotPiece } from './replica-messages.ts';
+import type { Close, Leadership, ReadConfirmed, SnapshotOffer, SnapshotPiece } from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { ClientMessage, Request } from './sessions/client-messages.ts';
 import type { WaitingQuery, Watcher } from './sessions/queries.ts';
@@ -90,11 +90,15 @@ export interface ReplicaContext {
   unwritten: { readonly applied: number; readonly checks: number } | undefined;
   /** The applications that the node lacks, and that the replica has warned about. */
   readonly reportedAbsent: string[];
+  /** Set once the host is closing: the nonce of the barrier until it is applied, and then the slot that must be saved. */
+  closing: { barrier: string | undefined; readonly saveUpTo: number } | undefined;
+  /** Called when the closing replica has saved its state. */
+  readonly onSaved?: (() => void) | undefined;
 }
 
 export function newReplicaContext(
   input: Pick<ReplicaContext, 'node' | 'self' | 'settings' | 'state' | 'unwrittenMax' | 'leaderRole'> &
-    Partial<Pick<ReplicaContext, 'programs'>>,
+    Partial<Pick<ReplicaContext, 'programs' | 'onSaved'>>,
 ): ReplicaContext {
   return {
     programs: [],
@@ -118,12 +122,15 @@ export function newReplicaContext(
     piecesInFlight: 0,
     unwritten: undefined,
     reportedAbsent: [],
+    closing: undefined,
   };
 }
 
 /** The replica events that all protocols share. */
 export type ReplicaEvent =
-  | Received<ClientMessage | Leadership | ReadConfirmed | SnapshotOffer | SnapshotPiece | PersistedEvent>
+  | Received<
+      ClientMessage | Close | Leadership | ReadConfirmed | SnapshotOffer | SnapshotPiece | PersistedEvent
+    >
   | DoneEvent;
 
 /**

@@ -9,6 +9,8 @@ export type Propose = { readonly type: 'propose'; readonly chunk: Uint8Array; re
 export type Leadership = { readonly type: 'leadership'; readonly leader: string | undefined };
 /** The host is closing. The role that orders commands must give up leadership, and never seek it again. */
 export type Resign = { readonly type: 'resign' };
+/** The host is closing, so the replica must save its state. No other start of any node uses the nonce. */
+export type Close = { readonly type: 'close'; readonly nonce: string };
 /**
  * Asks the leader for the read index: the log index that must be applied before a new read is answered. The
  * ticket is unique.

@@ -407,6 +407,7 @@ export class ReplicatedState {
         this.#applications.apply(this.#applied, ...operations[position]!),
       );
     }
+    if (chunk.kind === 'barrier') return chunk;
     if (chunk.kind === 'close') {
       this.#sessions.close(chunk.session);
       return { kind: 'closed', session: chunk.session };

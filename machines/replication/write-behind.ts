@@ -120,6 +120,7 @@ export const guards = {
   isVeryDirty: ({ context }: OnlyContext) =>
     context.state.dirtyBytes > context.settings.writeBehindBytes ||
     isLogFilling(context) ||
+    isAwaitedByClose(context) ||
     // The start of the node waits for this write.
     context.state.hasUntakenReplay,
 };
@@ -130,4 +131,8 @@ export const guards = {
  */
 function isLogFilling({ state, unwrittenMax }: ReplicaContext): boolean {
   return state.untakenSlots > unwrittenMax.slots || state.untakenBytes > unwrittenMax.bytes;
+}
+
+function isAwaitedByClose({ state, closing }: ReplicaContext): boolean {
+  return closing !== undefined && state.applied - state.untakenSlots < closing.saveUpTo;
 }

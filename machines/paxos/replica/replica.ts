@@ -1,6 +1,8 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import * as clients from '../../replication/replica-clients.ts';
+import * as close from '../../replication/replica-closing.ts';
+import { closing } from '../../replication/replica-closing.ts';
 import { type LogSize, newReplicaContext, UNWRITTEN_SHARE } from '../../replication/replica-context.ts';
 import * as replay from '../../replication/replica-replay.ts';
 import { replaying } from '../../replication/replica-replay.ts';
@@ -42,6 +44,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     // Ignore duplicate replies. Requesting more after a duplicate would duplicate every later reply too.
     hasNewDecisions: ({ context, event }: Arguments) =>
       event.type === 'decisions' && event.firstSlot + event.batches.length > context.state.applied + 1,
+    ...close.guards,
     ...replay.guards,
     ...snapshots.guards,
     ...writing.guards,
@@ -50,6 +53,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
       writing.guards.isVeryDirty(args) || readiness.wouldWriteRestoreStore(args.context),
   },
   actions: {
+    ...close.actions,
     ...replay.actions,
     ...clients.actions,
     ...writing.actions,
@@ -159,6 +163,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
       },
     },
     writeBehind,
+    closing,
     /** Replicas exchange their progress, which determines the acceptors' floor. */
     gossiping: {
       initial: 'waiting',

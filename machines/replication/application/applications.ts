@@ -12,6 +12,7 @@ import { DISCARDED } from '../sessions/session-table.ts';
 import type { DeferredRange, StateHeader } from '../state-records.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
+import { isBuiltIn } from './built-in.ts';
 import { DeferredOperations } from './deferred-operations.ts';
 import { DirectAccess } from './direct-access.ts';
 import { APPLICATION_NAME, KnownApplications } from './known-applications.ts';
@@ -57,7 +58,10 @@ export class Applications {
   ) {
     this.#journal = journal;
     this.digests = new ReplicaDigests(applications, () => this.isReplaying);
-    this.known = new KnownApplications(applications.map(({ name }) => name));
+    this.known = new KnownApplications(
+      applications.map(({ name }) => name),
+      applications.filter((application) => !isBuiltIn(application)).map(({ name }) => name),
+    );
     this.#deferred = new DeferredOperations(journal, 0);
     this.#discardedUntil = new Map(Object.entries(discardedUntil));
     this.#applications = applications;

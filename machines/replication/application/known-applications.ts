@@ -27,8 +27,11 @@ const REJECTED: NamedOperation = ['', null];
 export class KnownApplications {
   readonly #names: readonly string[];
   readonly #packedNames: readonly Uint8Array[];
+  /** The applications that are not built in, and whose `apply` a deploy may therefore change. */
+  readonly deployed: readonly string[];
 
-  constructor(names: readonly string[]) {
+  constructor(names: readonly string[], deployed: readonly string[] = []) {
+    this.deployed = deployed;
     this.#names = names;
     this.#packedNames = names.map((name) => pack(name));
   }
@@ -51,9 +54,20 @@ export class KnownApplications {
     return operations.some(([name]) => name !== REJECTED[0] && !this.has(name));
   }
 
+  /** Returns whether the chunk has an operation for one of these known applications. */
+  hasAny(bytes: Uint8Array, names: readonly string[]): boolean {
+    if (names.length === 0) return false;
+    const only = this.#names[this.#packedNames.findIndex((name) => isOnlyFor(bytes, name))];
+    if (only !== undefined) return names.includes(only);
+    return this.#decode(bytes)?.operations.some(([name]) => names.includes(name)) ?? false;
+  }
+
   /** Decodes a chunk, unless it cannot have an operation for another application. */
   #decodeIfNeeded(bytes: Uint8Array): OperationsChunk | undefined {
-    if (this.#packedNames.some((name) => isOnlyFor(bytes, name))) return undefined;
+    return this.#packedNames.some((name) => isOnlyFor(bytes, name)) ? undefined : this.#decode(bytes);
+  }
+
+  #decode(bytes: Uint8Array): OperationsChunk | undefined {
     try {
       const chunk = decodeChunk(bytes);
       return chunk.kind === 'operations' ? chunk : undefined;

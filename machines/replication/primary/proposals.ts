@@ -4,7 +4,7 @@ import { estimateBytes } from '../../../actors/encoding/plain-data.ts';
 import { sizeMark } from '../../shared/limits.ts';
 import { RetransmissionWindow } from '../../shared/retransmission-window.ts';
 import type { Outcome, Request } from '../sessions/client-messages.ts';
-import { type Chunk, encodeChunk, type NamedOperation, type OpenChunk } from '../sessions/command.ts';
+import { encodeChunk, type NamedOperation, type OpenChunk, type SessionChunk } from '../sessions/command.ts';
 
 /** The approximate size limit of a chunk. A larger operation is sent alone. */
 const CHUNK_BYTES_MAX = 1024 * 1024;
@@ -121,7 +121,7 @@ export class Proposals {
     return this.#session === undefined ? [] : [this.#request({ kind: 'close', session: this.#session })];
   }
 
-  #request(chunk: Chunk): Effect {
+  #request(chunk: SessionChunk): Effect {
     const bytes = encodeChunk(chunk);
     const key = chunk.kind === 'open' ? chunk.nonce : chunk.session;
     return send<Request>(this.#replica, {

@@ -28,6 +28,8 @@ export type Outcome =
   | { readonly kind: 'gap'; readonly session: number; readonly expected: number }
   /** The session is unknown, closed, or set back by a restore. Its unanswered operations may have been applied. */
   | { readonly kind: 'expired'; readonly session: number }
+  /** A replica's barrier, which no client receives. */
+  | { readonly kind: 'barrier'; readonly nonce: string }
   /** The bytes are invalid; nothing was applied. */
   | { readonly kind: 'malformed'; readonly error: string };
 export type Reply = { readonly type: 'reply'; readonly outcome: Outcome };

@@ -24,6 +24,12 @@ export interface CloseChunk {
   readonly session: number;
 }
 
+/** Has no effect. A replica that applies its own barrier has applied everything that was proposed earlier. */
+export interface BarrierChunk {
+  readonly kind: 'barrier';
+  readonly nonce: string;
+}
+
 /** Consecutive operations of one session, numbered `first`, `first + 1`, ... */
 export interface OperationsChunk {
   readonly kind: 'operations';
@@ -40,7 +46,9 @@ export type ChunkNumbers = Omit<OperationsChunk, 'kind' | 'operations'>;
 /**
  * A group of commands from one client. The client encodes the chunk, and nodes forward the bytes unchanged.
  */
-export type Chunk = OpenChunk | OperationsChunk | CloseChunk;
+export type SessionChunk = OpenChunk | OperationsChunk | CloseChunk;
+/** The commands of a client, or a command of a replica. */
+export type Chunk = SessionChunk | BarrierChunk;
 
 /** Maximum number of operations in one chunk. */
 export const CHUNK_OPERATIONS_MAX = 65_536;
@@ -57,10 +65,12 @@ const OFFSET_MAX = 2 ** 52;
  *   [1, session, first, acknowledged, [operation, ...], application]
  *   [1, session, first, acknowledged, [operation, ...], [application, ...], [i, ...]]
  *   [2, session]
+ *   [3, nonce]
  */
 const OPEN = 0;
 const OPERATIONS = 1;
 const CLOSE = 2;
+const BARRIER = 3;
 /** The first byte of the second form: msgpack's tag for an array of six items. */
 const SIX_ITEMS = 0x96;
 
@@ -76,6 +86,7 @@ export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
     return pack(offset === undefined ? [OPEN, nonce] : [OPEN, nonce, offset]);
   }
   if (chunk.kind === 'close') return pack([CLOSE, checkedSession(chunk.session)]);
+  if (chunk.kind === 'barrier') return pack([BARRIER, checkedNonce(chunk.nonce)]);
   return encodeOperations(
     chunk,
     chunk.operations.map(([application, operation]) => ({ application, operations: [operation] })),
@@ -112,6 +123,7 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   const parts: readonly unknown[] = decoded;
   if (parts[0] === OPEN && parts.length <= 3) return checkedOpen(parts[1], parts[2]);
   if (parts[0] === CLOSE && parts.length === 2) return { kind: 'close', session: checkedSession(parts[1]) };
+  if (parts[0] === BARRIER && parts.length === 2) return { kind: 'barrier', nonce: checkedNonce(parts[1]) };
   if (parts[0] === OPERATIONS && (parts.length === 6 || parts.length === 7)) return decodeOperations(parts);
   throw new BadChunkError('a chunk has an unknown kind');
 }

@@ -4,6 +4,7 @@ import type {
   ApplicationState,
   ReadableState,
 } from '../../../machines/replication/application/application.ts';
+import { declareBuiltIn } from '../../../machines/replication/application/built-in.ts';
 import { isIntegerAtLeast } from '../../../machines/shared/integers.ts';
 import { ValueTooLargeError } from '../../client/application-errors.ts';
 import { bytesOver } from '../../client/limits.ts';
@@ -142,6 +143,7 @@ export const chatService: Application<ChatServiceOperation, ChatStatus, ChatServ
       return statusWithoutAccounts(query) ?? answerChecked(query, state);
     },
   };
+declareBuiltIn(chatService);
 
 /**
  * Validates an operation or query. Returns its status if that does not depend on any account, otherwise

@@ -5,6 +5,7 @@ import type {
   ApplicationState,
   ReadableState,
 } from '../../../machines/replication/application/application.ts';
+import { declareBuiltIn } from '../../../machines/replication/application/built-in.ts';
 import { isIntegerAtLeast } from '../../../machines/shared/integers.ts';
 import type { Refusal } from '../../../machines/shared/refusal.ts';
 import { BadOperationError, ValueTooLargeError } from '../../client/application-errors.ts';
@@ -87,6 +88,7 @@ export const chatroom: Application<ChatOperation, ChatResult, ChatQuery, ChatAns
   checkQuery: checkWith(queryProblemOf),
   query: validated(queryProblemOf, pageOf),
 };
+declareBuiltIn(chatroom);
 
 function applyChecked(operation: ChatOperation, state: ApplicationState): number {
   const slot = lengthOf(state);

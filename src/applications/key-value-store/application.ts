@@ -5,6 +5,7 @@ import type {
   ApplicationState,
   ReadableState,
 } from '../../../machines/replication/application/application.ts';
+import { declareBuiltIn } from '../../../machines/replication/application/built-in.ts';
 import { declareDirectForms } from '../../../machines/replication/application/direct-access.ts';
 import { isIntegerAtLeast } from '../../../machines/shared/integers.ts';
 import type { Refusal } from '../../../machines/shared/refusal.ts';
@@ -98,6 +99,7 @@ export const kv: Application<KvOperation, KvResult, KvQuery, KvAnswer> = {
   checkQuery: checkWith(queryProblemOf),
   query: validated(queryProblemOf, answerChecked),
 };
+declareBuiltIn(kv);
 
 declareDirectForms(kv, { put: PUT, get: GET, keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX });
 

@@ -1,4 +1,5 @@
 import type { Application } from '../../../machines/replication/application/application.ts';
+import { declareBuiltIn } from '../../../machines/replication/application/built-in.ts';
 
 /** A ledger entry, consisting of its author and the author's sequence number. */
 export type LedgerEntry = readonly [author: string, number: number];
@@ -25,3 +26,4 @@ export const ledger: Application<LedgerEntry, number, null, LedgerEntry[]> = {
     return Array.from(state.scan(ENTRY), ([, entry]) => entry as LedgerEntry);
   },
 };
+declareBuiltIn(ledger);

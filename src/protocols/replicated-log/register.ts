@@ -1,4 +1,5 @@
 import type { Application } from '../../../machines/replication/application/application.ts';
+import { declareBuiltIn } from '../../../machines/replication/application/built-in.ts';
 
 /** An application that stores a single value. */
 export const register: Application<string, true, null, string | null> = {
@@ -14,3 +15,4 @@ export const register: Application<string, true, null, string | null> = {
     return (reader.get('value') as string | undefined) ?? null;
   },
 };
+declareBuiltIn(register);
