@@ -63,7 +63,12 @@ export type { TransactionClient } from './client/transactions/transaction-client
 export type { BackupDescription } from './cluster/backup/backup-file.ts';
 export type { RestoredBackup, RestoreOptions } from './cluster/backup/restore-backup.ts';
 export type { Cluster } from './cluster/cluster.ts';
-export type { ChangeStatus, ClusterStatus, NodeStatus } from './cluster/cluster-status.ts';
+export type {
+  ApplicationVersionStatus,
+  ChangeStatus,
+  ClusterStatus,
+  NodeStatus,
+} from './cluster/cluster-status.ts';
 export type { ConnectClusterOptions } from './cluster/connect-cluster.ts';
 export type { CreateClusterOptions, CreateEventualClusterOptions } from './cluster/create-cluster.ts';
 export type {

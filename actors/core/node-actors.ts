@@ -1,5 +1,10 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { BadOptionError, RoleFailedError, RoleUnsupportedError } from '../support/errors.ts';
+import {
+  BadOptionError,
+  NodeRefusesError,
+  RoleFailedError,
+  RoleUnsupportedError,
+} from '../support/errors.ts';
 import { isObject } from '../support/realms.ts';
 import { type Address, addressOf, roleOf } from './address.ts';
 import type { Effect } from './effects.ts';
@@ -204,7 +209,7 @@ export class NodeActors {
     try {
       actor.snapshot = run(this.#sinkOf(actor));
     } catch (cause) {
-      if (cause instanceof RoleUnsupportedError) throw cause;
+      if (cause instanceof RoleUnsupportedError || cause instanceof NodeRefusesError) throw cause;
       throw new RoleFailedError(actor.address, JSON.stringify(actor.snapshot?.value ?? 'starting'), cause);
     } finally {
       this.#isStepping = false;

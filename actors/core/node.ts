@@ -436,7 +436,7 @@ export class Node {
   #finishTurn(): void {
     this.#deliverLocal();
     this.#world.turnStep?.('ran');
-    const writes = this.#writes;
+    const writes = this.#withLazyWrites(this.#writes);
     const early = this.#early;
     const durable = this.#durable;
     const lazy = this.#lazy;
@@ -478,6 +478,13 @@ export class Node {
     }
     this.#idleWatch?.check(this.#actors);
     this.#scheduleWakeUp();
+  }
+
+  #withLazyWrites(writes: JournalWrite[]): JournalWrite[] {
+    if (writes.length === 0) return writes;
+    const lazy = this.#program?.takeLazyWrites?.();
+    if (lazy !== undefined) writes.push(...lazy);
+    return writes;
   }
 
   /**

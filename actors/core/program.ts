@@ -1,5 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
-import type { Journal } from '../storage/journal.ts';
+import type { Journal, JournalWrite } from '../storage/journal.ts';
 import type { Memory } from '../storage/memory.ts';
 import { importModule } from '../support/import-module.ts';
 import type { Address, Message } from './address.ts';
@@ -138,6 +138,8 @@ export interface Program {
   readonly members?: () => Members | undefined;
   /** Returns whether the node has lost its journal, and does not count towards a quorum again yet. */
   readonly isRepairing?: () => boolean;
+  /** Returns records that are not worth a flush of their own. The node adds them to a turn that writes its journal anyway. */
+  readonly takeLazyWrites?: () => readonly JournalWrite[];
   /** Additional actors to show in inspection. */
   readonly hosted?: HostedActors;
   /** Returns the number of messages and events that wait for the program, for warnings. */

@@ -191,6 +191,9 @@ export class RoleFailedError extends SynodError {
   }
 }
 
+/** Thrown by a role to stop its node for a reason that an operator must resolve. Not wrapped in a {@link RoleFailedError}. */
+export class NodeRefusesError extends SynodError {}
+
 /** A role uses a feature of XState that a node cannot run. */
 export class RoleUnsupportedError extends SynodError {
   /** @param problem The reason and the remedy. */

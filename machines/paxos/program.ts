@@ -50,7 +50,14 @@ export const program: LoadProgram = async (world, options) => {
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   await makeRoom(store, settings);
-  const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
+  const state = new ReplicatedState(
+    store,
+    applications,
+    world.raiseFormat,
+    settings.discardDeferredUntil,
+    settings.replayWithVersion,
+  );
+  state.replayCheck.begin(journal);
   const programs = await programsOf(
     applications,
     { leaderRole: 'leader', electionTimeoutMs: settings.electionTimeoutMs },
@@ -98,6 +105,7 @@ export const program: LoadProgram = async (world, options) => {
           floorAtStart: records.floor,
           programs: Object.keys(programs.roles),
           onSaved,
+          members: () => ({ all: nodes, voters: nodes }),
         } satisfies ReplicaInput,
       },
       {
@@ -120,6 +128,7 @@ export const program: LoadProgram = async (world, options) => {
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
+    takeLazyWrites: () => state.replayCheck.takeWrites(),
     drain,
   };
 };

@@ -41,7 +41,14 @@ export const program: LoadProgram = async (world, options) => {
   );
   const applications = await loadApplications(references);
   await makeRoom(store, settings);
-  const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
+  const state = new ReplicatedState(
+    store,
+    applications,
+    world.raiseFormat,
+    settings.discardDeferredUntil,
+    settings.replayWithVersion,
+  );
+  state.replayCheck.begin(journal);
   const records = loadServerRecords(journal, state, nodes);
   const { base, entries } = records.log;
   const slots = (entries as Entry[]).map(({ batch }, offset) => ({ slot: base.index + 1 + offset, batch }));
@@ -119,11 +126,13 @@ export const program: LoadProgram = async (world, options) => {
           initialConfiguration: initialConfiguration(nodes),
           programs: Object.keys(programs.roles),
           onSaved,
+          members: () => ({ all: current(), voters: members()?.voterSets?.[0] ?? nodes }),
         } satisfies ReplicaInput,
       },
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
+    takeLazyWrites: () => state.replayCheck.takeWrites(),
     drain,
   };
 };

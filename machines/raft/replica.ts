@@ -5,6 +5,7 @@ import * as clients from '../replication/replica-clients.ts';
 import * as close from '../replication/replica-closing.ts';
 import { closing } from '../replication/replica-closing.ts';
 import {
+  isBlocked,
   newReplicaContext,
   type ReplicaContext,
   type ReplicaEvent,
@@ -15,6 +16,7 @@ import { replaying } from '../replication/replica-replay.ts';
 import type { ReplicatedState } from '../replication/replicated-state.ts';
 import * as snapshots from '../replication/snapshots/replica-snapshots.ts';
 import { installing } from '../replication/snapshots/replica-snapshots.ts';
+import * as rollout from '../replication/versions/replica-rollout.ts';
 import * as writing from '../replication/write-behind.ts';
 import { writeBehind } from '../replication/write-behind.ts';
 import type { Statechart } from '../shared/statechart.ts';
@@ -23,7 +25,7 @@ import type { Durable, HandOver, Installed, RaftReplicaMessage } from './message
 import { type Anchor, anchorAfter, LOG_ENTRIES_MAX, toAnchor } from './records.ts';
 import type { RaftSettings } from './settings.ts';
 
-export interface ReplicaInput extends Pick<ReplicaContext, 'onSaved'> {
+export interface ReplicaInput extends Partial<Pick<ReplicaContext, 'onSaved' | 'members'>> {
   readonly node: string;
   readonly settings: RaftSettings;
   readonly state: ReplicatedState;
@@ -58,10 +60,17 @@ export const replica: Statechart<
   ReplicaInput
 > = setup({
   types: {} as { context: RaftReplicaContext; events: Arguments['event']; input: ReplicaInput },
-  guards: { ...close.guards, ...replay.guards, ...snapshots.guards, ...writing.guards },
+  guards: {
+    ...close.guards,
+    ...replay.guards,
+    ...snapshots.guards,
+    ...writing.guards,
+    isUnblocked: ({ context }: OnlyContext) => !isBlocked(context),
+  },
   actions: {
     ...close.actions,
     ...replay.actions,
+    ...rollout.actions,
     ...clients.actions,
     ...snapshots.actions,
     ...writing.actions,
@@ -116,7 +125,7 @@ export const replica: Statechart<
           on: {
             query: { actions: 'holdQuery' },
             committed: { actions: 'applyCommitted' },
-            caughtUp: 'current',
+            caughtUp: { guard: 'isUnblocked', target: 'current' },
             snapshotOffer: { guard: 'isAhead', target: 'installing', actions: 'beginInstall' },
           },
         },
@@ -146,7 +155,14 @@ export const replica: Statechart<
             ageingMs: {
               target: 'waiting',
               reenter: true,
-              actions: ['admitHeld', 'expireForwarded', 'expireUnconfirmed', 'warnOfDeferred'],
+              actions: [
+                'admitHeld',
+                'expireForwarded',
+                'expireUnconfirmed',
+                'warnOfDeferred',
+                'askVersions',
+                'journalChecksums',
+              ],
             },
           },
         },
@@ -158,6 +174,8 @@ export const replica: Statechart<
     follow: { actions: 'follow' },
     persisted: { guard: 'isPieceToken', actions: 'notePieceStored' },
     status: { actions: 'reportCatchingUp' },
+    askVersions: { actions: 'reportVersions' },
+    versionsReport: { actions: 'noteVersions' },
     backup: { actions: 'offerBackup' },
     leadership: { actions: 'noteLeadership' },
     readConfirmed: { actions: 'confirm' },
@@ -185,6 +203,7 @@ function applyCommitted({ context, event }: Arguments): Effect[] {
   event.entries.forEach(({ term, batch, configuration }, offset) => {
     // Skip duplicates, which can arrive after `handOver`.
     if (event.first + offset !== context.state.applied + 1) return;
+    if (!clients.admitNext(context, batch)) return;
     if (term !== context.anchor.term || configuration !== undefined) {
       context.anchor = anchorAfter(context.anchor, term, configuration);
     }

@@ -136,6 +136,13 @@ export const actions = {
   },
 };
 
+/** Returns whether the node has the code for the next log slot. If not, the replica is blocked from now on. */
+export function admitNext({ state, rollout }: ReplicaContext, batch: Batch): boolean {
+  const application = state.blockerOf(batch);
+  if (application !== undefined) rollout.blocked = { slot: state.applied + 1, application };
+  return application === undefined;
+}
+
 /** Applies the next log slot, and replies to the clients of its commands. */
 export function applyNext(context: ReplicaContext, batch: Batch, anchor?: unknown): Effect[] {
   const { state } = context;
@@ -170,8 +177,24 @@ export function report(
     ...(isCatchingUp && { isCatchingUp }),
     ...(isReplaying && { isReplaying }),
     ...(deferred.length > 0 && { deferred }),
+    ...versionsStatusOf(state),
     ...(differences.length > 0 && { differences }),
   });
+}
+
+function versionsStatusOf({
+  code,
+  replayCheck,
+  installing,
+}: ReplicatedState): Pick<ReplicaStatus, 'versions' | 'awaitsCode'> {
+  const versions = code.statuses.filter(({ inForce, available }) => (inForce ?? available[0]) !== null);
+  const status = versions.length > 0 ? { versions } : {};
+  if (installing !== undefined) return status;
+  if (replayCheck.isPending)
+    return { ...status, awaitsCode: 'is checking the results of its unsaved operations' };
+  const [awaited] = code.awaited;
+  if (awaited === undefined) return status;
+  return { ...status, awaitsCode: `is waiting for the cluster to switch to its version of "${awaited}"` };
 }
 
 function leadershipOf({ leader }: ReplicaContext): Leadership {
@@ -220,7 +243,8 @@ function forward(context: ReplicaContext, request: Request): Effect {
 
 /** Returns whether the leader must keep a chunk out of the log for now. Its client sends it again. */
 function mustWait({ closing, state }: ReplicaContext, chunk: Uint8Array): boolean {
-  return closing !== undefined && state.known.hasAny(chunk, state.known.deployed);
+  const { known, code } = state;
+  return known.hasAny(chunk, code.awaited) || (closing !== undefined && known.hasAny(chunk, known.deployed));
 }
 
 /**
@@ -235,7 +259,7 @@ function rejectWaiting({ clients }: ReplicaContext): Effect[] {
 
 /** Sends an outcome to its client. Only the replica that proposed the command knows the client. */
 function replyTo(context: ReplicaContext, outcome: Outcome): Effect[] {
-  if (outcome.kind === 'malformed') return [];
+  if (outcome.kind === 'malformed' || outcome.kind === 'switch') return [];
   if (outcome.kind === 'barrier') {
     context.clients.delete(outcome.nonce);
     if (context.closing?.barrier === outcome.nonce) context.closing.barrier = undefined;

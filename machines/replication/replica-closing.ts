@@ -1,6 +1,6 @@
 import { type Effect, send } from '../../actors/core/effects.ts';
 import type { Program, ProgramContext } from '../../actors/core/program.ts';
-import { assertReplicaEvent, type ReplicaArguments } from './replica-context.ts';
+import { assertReplicaEvent, isBlocked, type ReplicaArguments } from './replica-context.ts';
 import type { Close } from './replica-messages.ts';
 import type { Request } from './sessions/client-messages.ts';
 import { encodeChunk } from './sessions/command.ts';
@@ -43,7 +43,8 @@ export const actions = {
   },
 
   beginSaving({ context }: OnlyContext): void {
-    context.closing = { barrier: undefined, saveUpTo: context.state.applied };
+    const { replayCheck, applied, durable } = context.state;
+    context.closing = { barrier: undefined, saveUpTo: replayCheck.isPending ? durable : applied };
   },
 
   reportSaved({ context }: OnlyContext): void {
@@ -53,7 +54,7 @@ export const actions = {
 
 export const guards = {
   isBarrierSettled: ({ context }: OnlyContext) =>
-    context.closing?.barrier === undefined || context.leader === undefined,
+    context.closing?.barrier === undefined || context.leader === undefined || isBlocked(context),
   isSaved: ({ context: { state, closing } }: OnlyContext) => state.durable >= (closing?.saveUpTo ?? 0),
 };
 

@@ -1,10 +1,19 @@
 import type { Address, Received } from '../../actors/core/address.ts';
 import type { DoneEvent, PersistedEvent } from '../../actors/core/effects.ts';
-import type { Close, Leadership, ReadConfirmed, SnapshotOffer, SnapshotPiece } from './replica-messages.ts';
+import type {
+  AskVersions,
+  Close,
+  Leadership,
+  ReadConfirmed,
+  SnapshotOffer,
+  SnapshotPiece,
+  VersionsReport,
+} from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { ClientMessage, Request } from './sessions/client-messages.ts';
 import type { WaitingQuery, Watcher } from './sessions/queries.ts';
 import type { ReplicaSettings } from './settings.ts';
+import type { NodeVersions, RolloutMembers } from './versions/rollout-rules.ts';
 
 /** The size of a log, in slots and in bytes. */
 export interface LogSize {
@@ -23,6 +32,20 @@ export interface UnconfirmedQuery {
   readonly query: WaitingQuery;
   /** The number of `expireUnconfirmed` rounds since the query arrived. */
   age: number;
+}
+
+/** The progress of a change of versions; see `replica-rollout.ts`. */
+export interface Rollout {
+  /** The current round, or 0 while the replica has no reason to ask for versions. */
+  round: number;
+  /** The last round in which the replica has proposed a switch. */
+  proposedRound: number;
+  /** The consecutive rounds in which the replica has waited for a switch or a snapshot that may never come. */
+  stuckRounds: number;
+  /** The last report of each other node, and the round in which it arrived. */
+  reports: Map<string, NodeVersions & { readonly round: number }>;
+  /** The last slot that the replica could not apply, and the application whose version it lacked. */
+  blocked?: { readonly slot: number; readonly application: string };
 }
 
 /** The replica context that all protocols share. Its collections are mutated in place. */
@@ -92,16 +115,20 @@ export interface ReplicaContext {
   readonly reportedAbsent: string[];
   /** Set once the host is closing: the nonce of the barrier until it is applied, and then the slot that must be saved. */
   closing: { barrier: string | undefined; readonly saveUpTo: number } | undefined;
+  readonly rollout: Rollout;
+  /** Returns the current members, as far as this node knows. */
+  readonly members: () => RolloutMembers;
   /** Called when the closing replica has saved its state. */
   readonly onSaved?: (() => void) | undefined;
 }
 
 export function newReplicaContext(
   input: Pick<ReplicaContext, 'node' | 'self' | 'settings' | 'state' | 'unwrittenMax' | 'leaderRole'> &
-    Partial<Pick<ReplicaContext, 'programs' | 'onSaved'>>,
+    Partial<Pick<ReplicaContext, 'programs' | 'onSaved' | 'members'>>,
 ): ReplicaContext {
   return {
     programs: [],
+    members: () => ({ all: [input.node], voters: [input.node] }),
     ...input,
     leader: undefined,
     clients: new Map(),
@@ -123,7 +150,13 @@ export function newReplicaContext(
     unwritten: undefined,
     reportedAbsent: [],
     closing: undefined,
+    rollout: { round: 0, proposedRound: 0, stuckRounds: 0, reports: new Map() },
   };
+}
+
+/** Returns whether the next slot has an operation of a version that the node lacks. */
+export function isBlocked({ rollout, state }: ReplicaContext): boolean {
+  return rollout.blocked?.slot === state.applied + 1;
 }
 
 /** The replica events that all protocols share. */
@@ -131,6 +164,7 @@ export type ReplicaEvent =
   | Received<
       ClientMessage | Close | Leadership | ReadConfirmed | SnapshotOffer | SnapshotPiece | PersistedEvent
     >
+  | Received<AskVersions | VersionsReport>
   | DoneEvent;
 
 /**

@@ -1,5 +1,6 @@
 import type { Address } from '../../actors/core/address.ts';
 import type { SnapshotChunk, SnapshotCursor } from './snapshots/snapshot.ts';
+import type { NodeVersions } from './versions/rollout-rules.ts';
 
 // Messages between a replica and the role that orders commands, on the same node or on the leader's.
 
@@ -27,6 +28,12 @@ export type ReadConfirmed = {
  * write.
  */
 export type WriteStore = { readonly type: 'writeStore' };
+
+// Messages between replicas, while an application's version changes.
+
+/** Asks for a {@link VersionsReport}. A blocked replica describes itself, and so asks for a snapshot too. */
+export type AskVersions = { readonly type: 'askVersions'; readonly blocked?: NodeVersions };
+export type VersionsReport = Pick<NodeVersions, 'applied' | 'versions'> & { readonly type: 'versionsReport' };
 
 // Messages between a snapshot sender and its receiver, which is either a replica too far behind to use the
 // log or a client making a backup.

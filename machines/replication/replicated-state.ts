@@ -27,6 +27,8 @@ import {
   sessionKey,
   sessionPrefix,
 } from './state-records.ts';
+import type { ApplicationVersions } from './versions/application-versions.ts';
+import { ReplayCheck } from './versions/replay-check.ts';
 
 /** Maximum number of store transactions being written concurrently. */
 export const TRANSACTIONS_MAX = 256;
@@ -47,6 +49,7 @@ export class ReplicatedState {
   /** The applications that have a program, and may therefore raise the format of this node's data. */
   readonly #programs: readonly string[];
   readonly #raiseFormat: ProgramContext['raiseFormat'];
+  readonly replayCheck: ReplayCheck;
   #sessions = new SessionTable();
   #generation = 0;
   /** The highest generation that has been used since the start, or that was on disk then. */
@@ -80,11 +83,13 @@ export class ReplicatedState {
     applications: readonly Application[],
     raiseFormat?: ProgramContext['raiseFormat'],
     discardDeferredUntil?: ReplicaSettings['discardDeferredUntil'],
+    replayWithVersion?: ReplicaSettings['replayWithVersion'],
   ) {
     this.#programs = applications.flatMap(({ name, program }) => (program === undefined ? [] : name));
     this.#raiseFormat = raiseFormat;
     this.#journal = journal;
-    this.#applications = new Applications(journal, applications, discardDeferredUntil);
+    this.#applications = new Applications(journal, applications, discardDeferredUntil, replayWithVersion);
+    this.replayCheck = new ReplayCheck(this.#applications);
     this.#load();
   }
 
@@ -131,7 +136,7 @@ export class ReplicatedState {
   }
 
   /**
-   * Applies the next slot, and returns one outcome per chunk, in order.
+   * Applies the next slot, and returns one outcome per chunk, in order. The slot must have no {@link blockerOf}.
    * @param anchor The protocol's metadata for this index. It must be plain data, and is stored and sent with
    * the state.
    * @throws if the journal cannot be read. The node must then stop.
@@ -147,7 +152,21 @@ export class ReplicatedState {
     this.#resultBytes = 0;
     const outcomes = chunks.map((chunk) => this.#applyChunk(chunk));
     this.#endSlot();
+    this.#applications.endSlot(index);
+    this.replayCheck.endSlot(index);
     return outcomes;
+  }
+
+  /** Returns an application that has an operation in the next slot, and whose version in force this replica lacks. */
+  blockerOf(chunks: readonly Uint8Array[]): string | undefined {
+    const { missing } = this.code;
+    if (missing.length === 0) return undefined;
+    return missing.find((name) => chunks.some((chunk) => this.known.hasAny(chunk, [name])));
+  }
+
+  /** The versions in force, and the code that this replica has for them. */
+  get code(): ApplicationVersions {
+    return this.#applications.code;
   }
 
   /** Whether deferred operations must be replayed before the next slot is applied, or a query is answered. */
@@ -273,6 +292,7 @@ export class ReplicatedState {
 
   /** Whether another transaction may begin. */
   get mayTake(): boolean {
+    if (this.replayCheck.isPending && this.untakenSlots > 0) return false;
     return this.isDirty && !this.isTaking && this.#flushing.length < TRANSACTIONS_MAX && !this.#switching;
   }
 
@@ -408,6 +428,10 @@ export class ReplicatedState {
       );
     }
     if (chunk.kind === 'barrier') return chunk;
+    if (chunk.kind === 'switch') {
+      this.code.noteSwitch(chunk);
+      return { kind: 'switch' };
+    }
     if (chunk.kind === 'close') {
       this.#sessions.close(chunk.session);
       return { kind: 'closed', session: chunk.session };
@@ -466,6 +490,7 @@ export class ReplicatedState {
     this.#untakenBytes = 0;
     this.#hasReplayed = false;
     this.#applications.load(header);
+    this.replayCheck.skipTo(header.applied);
     this.#sessions = SessionTable.restore(
       { nextSession: header.nextSession, uses: header.sessionUses },
       this.#storedSessions(),
@@ -498,6 +523,7 @@ export class ReplicatedState {
       versions: this.#applications.versions,
       anchor: this.#anchor,
       digests: this.digests.totals,
+      inForce: this.code.stored,
       deferred: deferred.length === 0 ? undefined : deferred,
     });
   }

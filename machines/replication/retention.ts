@@ -5,6 +5,9 @@ import type { ReplicaSettings } from './settings.ts';
 /**
  * Returns the slot up to which a starting node passes no log to a lagging node, or 0. An older log may hold operations that
  * were rejected for lack of their application. Another node would defer or apply them, so it must get a snapshot instead.
+ *
+ * The same holds for the operations of a user's application after a normal stop, when a deploy may have changed its code.
+ * After a kill under load, the stores end at different slots, and a snapshot for each node would be too costly.
  * @param log The slots that the node has kept.
  */
 export function lastUnretainedSlot(
@@ -17,5 +20,10 @@ export function lastUnretainedSlot(
   for (const { slot, batch } of log)
     if (slot > last && slot <= state.applied && batch.some((chunk) => state.known.hasOthers(chunk)))
       last = slot;
-  return last;
+  const { known } = state;
+  let lastDeployed = 0;
+  for (const { slot, batch } of log)
+    if (slot > lastDeployed && batch.some((chunk) => known.hasAny(chunk, known.deployed)))
+      lastDeployed = slot;
+  return lastDeployed <= state.applied ? Math.max(last, lastDeployed) : last;
 }

@@ -1,4 +1,12 @@
-import { countMax, milliseconds, number, type Rules, recordOf, whole } from '../../actors/support/options.ts';
+import {
+  anyText,
+  countMax,
+  milliseconds,
+  number,
+  type Rules,
+  recordOf,
+  whole,
+} from '../../actors/support/options.ts';
 
 /** The limits and timeouts of a replica, for every protocol. */
 export interface ReplicaSettings {
@@ -34,6 +42,12 @@ export interface ReplicaSettings {
    * @example { kv: 120 }
    */
   readonly discardDeferredUntil?: Readonly<Record<string, number>> | undefined;
+  /**
+   * Lets the named version of each application apply the operations of a version that the node lacks, although acknowledged
+   * results may change. It has no effect on any other version. Use it to recover from an `apply` that never returns.
+   * @example { account: '2' }
+   */
+  readonly replayWithVersion?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Limits on the commands queued at a leader. */
@@ -56,4 +70,5 @@ export const LOG_RULES: Rules<ReplicaSettings & PendingSettings> = {
   snapshotIdleMs: milliseconds(1),
   queriesMax: countMax(1),
   discardDeferredUntil: recordOf(whole(1)),
+  replayWithVersion: recordOf(anyText),
 };

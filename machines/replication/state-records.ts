@@ -35,6 +35,9 @@ export interface DigestTotals {
 /** The numbers of an application's deferred operations, from `first` up to but not including `end`. */
 export type DeferredRange = readonly [application: string, first: number, end: number];
 
+/** The version in force of each application that has one. */
+export type VersionsInForce = readonly (readonly [application: string, version: string])[];
+
 /** The state's counters and the current generation of its records. */
 export interface StateHeader {
   readonly generation: number;
@@ -47,6 +50,8 @@ export interface StateHeader {
   readonly anchor: unknown;
   /** Older headers lack this field. */
   readonly digests?: DigestTotals | undefined;
+  /** Set if an application has a version in force. Requires `digests`. */
+  readonly inForce?: VersionsInForce | undefined;
   /** Set while there are deferred operations. They are encoded before all other fields. */
   readonly deferred?: readonly DeferredRange[] | undefined;
 }
@@ -77,7 +82,9 @@ export function encodeHeader(header: StateHeader): Uint8Array<ArrayBuffer> {
   const { generation, applied, nextSession, sessionUses, versions, anchor, digests, deferred } = header;
   const fields = [generation, applied, nextSession, sessionUses, versions, anchor];
   if (deferred !== undefined) fields.unshift(deferred);
-  return pack(digests === undefined ? fields : [...fields, digests.since, digests.totals]);
+  if (digests !== undefined) fields.push(digests.since, digests.totals);
+  if (header.inForce !== undefined) fields.push(header.inForce);
+  return pack(fields);
 }
 
 /** @throws TypeError if the record is corrupt. */
@@ -85,8 +92,17 @@ export function decodeHeader(record: Uint8Array): StateHeader {
   const decoded = unpack(record);
   if (Array.isArray(decoded)) {
     const deferred = areRanges(decoded[0]) ? decoded[0] : undefined;
-    const [generation, applied, nextSession, sessionUses, versions, anchor = null, since, totals]: unknown[] =
-      deferred === undefined ? decoded : decoded.slice(1);
+    const [
+      generation,
+      applied,
+      nextSession,
+      sessionUses,
+      versions,
+      anchor = null,
+      since,
+      totals,
+      inForce,
+    ]: unknown[] = deferred === undefined ? decoded : decoded.slice(1);
     const hasCounts =
       isNonNegativeInteger(generation) &&
       isNonNegativeInteger(applied) &&
@@ -103,8 +119,11 @@ export function decodeHeader(record: Uint8Array): StateHeader {
         ...(deferred && { deferred }),
       };
       if (since === undefined) return header;
-      if (isNonNegativeInteger(since) && areNamedCounts(totals))
-        return { ...header, digests: { since, totals } };
+      if (isNonNegativeInteger(since) && areNamedCounts(totals)) {
+        const digests = { since, totals };
+        if (inForce === undefined) return { ...header, digests };
+        if (areVersions(inForce)) return { ...header, digests, inForce };
+      }
     }
   }
   throw new TypeError('the header of the replicated state is corrupt');
@@ -131,4 +150,10 @@ function isNamedCount(value: unknown): value is [string, number] {
     typeof value[0] === 'string' &&
     isNonNegativeInteger(value[1])
   );
+}
+
+function areVersions(value: unknown): value is VersionsInForce {
+  const isPair = (pair: unknown): boolean =>
+    Array.isArray(pair) && pair.length === 2 && pair.every((part) => typeof part === 'string');
+  return Array.isArray(value) && value.every(isPair);
 }

@@ -1,6 +1,6 @@
 import { type Effect, persistBehind } from '../../actors/core/effects.ts';
 import { and, not } from '../../actors/xstate/library.ts';
-import type { ReplicaArguments, ReplicaContext } from './replica-context.ts';
+import { isBlocked, type ReplicaArguments, type ReplicaContext } from './replica-context.ts';
 import type { ReplicaSettings } from './settings.ts';
 import { isSwitching } from './snapshots/replica-snapshots.ts';
 
@@ -121,6 +121,7 @@ export const guards = {
     context.state.dirtyBytes > context.settings.writeBehindBytes ||
     isLogFilling(context) ||
     isAwaitedByClose(context) ||
+    isAwaitedByRollout(context) ||
     // The start of the node waits for this write.
     context.state.hasUntakenReplay,
 };
@@ -135,4 +136,10 @@ function isLogFilling({ state, unwrittenMax }: ReplicaContext): boolean {
 
 function isAwaitedByClose({ state, closing }: ReplicaContext): boolean {
   return closing !== undefined && state.applied - state.untakenSlots < closing.saveUpTo;
+}
+
+/** A blocked replica may stop soon, and it needs a snapshot that includes the switch to its version. */
+function isAwaitedByRollout(context: ReplicaContext): boolean {
+  const { applied, untakenSlots, code } = context.state;
+  return applied - untakenSlots < code.switchedAt || isBlocked(context);
 }

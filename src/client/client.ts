@@ -3,6 +3,7 @@ import type { Application } from '../../machines/replication/application/applica
 import type { Follow, Followed, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
 import { TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
+import { awaitingSwitch, hasPrevious } from './await-switch.ts';
 import { BaseClient, type BaseClientDependencies } from './base-client.ts';
 import { type CallKind, kindOf } from './call-group.ts';
 import { type ClientOptions, QUERY_OPTIONS, type QueryOptions, WAIT_OPTIONS } from './client-options.ts';
@@ -148,6 +149,7 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(WAIT_OPTIONS, options);
       application.check?.(operation);
+      if (hasPrevious(application)) return this.#executeAwaitingSwitch(application.name, operation, options);
       this.#lastOperation = kindOf(application, options?.timeoutMs ?? this.timeoutMs, this.#lastOperation);
       return this.#session.execute(this.#lastOperation, operation);
     } catch (error) {
@@ -173,6 +175,7 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(QUERY_OPTIONS, options);
       application.checkQuery?.(query);
+      if (hasPrevious(application)) return this.#queryAwaitingSwitch(application.name, query, options);
       const { timeoutMs = this.timeoutMs, consistency = 'linearizable', node } = options ?? NO_OPTIONS;
       this.#lastQuery = kindOf(application, timeoutMs, this.#lastQuery);
       const answer =
@@ -261,5 +264,20 @@ export class Client extends BaseClient {
     this.#session.close();
     this.#queries.close();
     this.#requests.close();
+  }
+
+  #executeAwaitingSwitch(name: string, operation: unknown, options?: ExecuteOptions): Promise<unknown> {
+    const { copy } = plainInput(name, 'an operation', operation);
+    return awaitingSwitch(this.#gateway.clock, options?.timeoutMs ?? this.timeoutMs, (timeoutMs) =>
+      this.execute({ name }, copy, { ...options, timeoutMs }),
+    );
+  }
+
+  #queryAwaitingSwitch<Answer>(name: string, query: unknown, options?: QueryOptions): Promise<Answer> {
+    const { copy } = plainInput(name, 'a query', query);
+    const application = { name } as Queried<unknown, Answer>;
+    return awaitingSwitch(this.#gateway.clock, options?.timeoutMs ?? this.timeoutMs, (timeoutMs) =>
+      this.query(application, copy, { ...options, timeoutMs }),
+    );
   }
 }

@@ -1,4 +1,5 @@
 import {
+  anyText,
   anything,
   callback,
   checkOption,
@@ -36,6 +37,7 @@ const MEMBERS: Readonly<Record<string, Rule>> = {
   apply: required(callback),
   query: required(callback),
   check: callback,
+  version: anyText,
 };
 
 /** Validates the `application` option: one application, or an array of applications with distinct names. */
@@ -50,12 +52,42 @@ export const APPLICATION_RULE: Rule = {
       const path = Array.isArray(value) ? `${option}[${index}]` : option;
       for (const [member, rule] of Object.entries(MEMBERS))
         checkOption(rule, application[member], `${path}.${member}`);
+      checkPrevious(application, path);
       if (names.has(application.name))
         throw new BadOptionError(`${path}.name`, application.name, 'a name that no other application has');
       names.add(application.name);
     }
   },
 };
+
+/** Validates the older versions that an application carries. */
+function checkPrevious(newest: Readonly<Record<string, unknown>>, newestPath: string): void {
+  if (newest.previous === undefined) return;
+  checkOption(
+    required({ ...anyText, expected: 'a string, because the application has `previous`' }),
+    newest.version,
+    `${newestPath}.version`,
+  );
+  const versions = new Set([newest.version]);
+  let path = newestPath;
+  for (let value = newest.previous; value !== undefined;) {
+    path += '.previous';
+    if (!isApplication(value)) throw new BadOptionError(path, value, 'the older version of the application');
+    const older = value as Readonly<Record<string, unknown>>;
+    for (const member of ['apply', 'query', 'version'])
+      checkOption(MEMBERS[member]!, older[member], `${path}.${member}`);
+    if (older.name !== newest.name)
+      throw new BadOptionError(`${path}.name`, older.name, `the same name, "${newest.name}"`);
+    if (versions.has(older.version))
+      throw new BadOptionError(
+        `${path}.version`,
+        older.version,
+        'a version that differs from the newer ones',
+      );
+    versions.add(older.version);
+    value = older.previous as typeof value;
+  }
+}
 
 /**
  * Returns whether a value appears to be intended as an application, rather than a state machine, for example.

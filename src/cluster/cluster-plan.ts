@@ -51,7 +51,7 @@ export function planOf(
   const applications = [choice.application].flat();
   const program = PROTOCOLS[choice.protocol].program({
     nodes,
-    applications: applications.map(({ name, module }) => ({ name, module })),
+    applications: applications.map(({ name, module, version = null }) => ({ name, module, version })),
     ...(settings === undefined ? {} : { settings }),
   });
   // Small heaps are enough when replicas keep their records off the heap and their logs on disk.

@@ -34,6 +34,16 @@ export interface NodeStatus {
    * an application that it lacks. Absent if there are none.
    */
   readonly deferred?: Readonly<Record<string, number>>;
+  /** The versions of each application that has a `version`. Absent if there are none, or if the node does not respond. */
+  readonly versions?: Readonly<Record<string, ApplicationVersionStatus>>;
+}
+
+/** The versions of an application on one node. Null stands for code without a `version`. */
+export interface ApplicationVersionStatus {
+  /** The version with which the cluster applies operations, as of the node's `applied`. */
+  readonly inForce: string | null;
+  /** The version of the node's application, followed by those of its `previous` ones. */
+  readonly available: readonly (string | null)[];
 }
 
 /** A membership change or leadership transfer that is in progress. */
@@ -136,7 +146,20 @@ export function whyNotReady({ replica, leader }: NodeReport): string | undefined
   if (replica.isReplaying) return 'the node is applying its deferred operations';
   if (replica.leader === undefined) return NO_LEADER;
   if (!leader.hasVote) return 'the node is not a voter';
+  if (replica.awaitsCode !== undefined) return `the node ${replica.awaitsCode}`;
   return replica.isCatchingUp ? 'the node is catching up with the log' : undefined;
+}
+
+/** Returns what a starting node must finish before its start is complete, if anything. */
+export function whyStarting({ replica }: NodeReport): string | undefined {
+  if (replica.isReplaying) {
+    const count = (replica.deferred ?? []).reduce((sum, [, operations]) => sum + operations, 0);
+    return `it is applying its deferred operations, of which ${count} are left`;
+  }
+  // A node that waits to be added has no leader, and receives no log.
+  return replica.leader === undefined || replica.awaitsCode === undefined
+    ? undefined
+    : `it ${replica.awaitsCode}`;
 }
 
 /** Builds the status of every node from the reports of the nodes that responded. */
@@ -155,6 +178,11 @@ export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topolog
       // The leader lists the node under its name, although that voter no longer exists.
       member: member === 'voter' && report?.leader.isRejoining ? 'learner' : member,
       ...(report?.replica.deferred && { deferred: Object.fromEntries(report.replica.deferred) }),
+      ...(report?.replica.versions && {
+        versions: Object.fromEntries(
+          report.replica.versions.map(({ application, ...status }) => [application, status]),
+        ),
+      }),
     };
   });
 }

@@ -33,6 +33,7 @@ import {
   nextVotersIn,
   nodeStatusesOf,
   waitsFor,
+  whyStarting,
 } from './cluster-status.ts';
 import {
   ABORTED,
@@ -148,7 +149,7 @@ export class Cluster extends NodeGroup {
         const up = this.host.nodes.filter((name) => this.topology.isUp(name));
         this.#assertCanStart();
         const reports = await this.#observe(up);
-        if (this.#isReplaying(reports)) return false;
+        if (this.#isStarting(reports)) return false;
         const leader = leaderOf(reports);
         return (
           leader !== undefined &&
@@ -407,7 +408,7 @@ export class Cluster extends NodeGroup {
     const reason = own.map((name) => this.finalErrorOf(Number(name))).find((error) => error !== undefined);
     if (reason !== undefined) throw reason;
     const reports = await this.#observe(this.topology.up);
-    if (this.#isReplaying(reports.filter(({ node }) => own.includes(node)))) return false;
+    if (this.#isStarting(reports.filter(({ node }) => own.includes(node)))) return false;
     const leader = leaderOf(reports);
     const { nonVoting } = this.#quorum;
     const isStuck = own.length > 0 && nonVoting.length > 0 && !this.hasQuorum();
@@ -425,12 +426,11 @@ export class Cluster extends NodeGroup {
     );
   }
 
-  /** Returns whether one of the nodes is applying deferred operations, and reports the progress if that takes long. */
-  #isReplaying(reports: readonly NodeReport[]): boolean {
-    const report = reports.find(({ replica }) => replica.isReplaying);
+  /** Returns whether one of the nodes is still starting, and reports the progress if that takes long. */
+  #isStarting(reports: readonly NodeReport[]): boolean {
+    const report = reports.find((one) => whyStarting(one) !== undefined);
     if (report === undefined) return false;
-    const count = (report.replica.deferred ?? []).reduce((sum, [, operations]) => sum + operations, 0);
-    const reason = `it is applying its deferred operations, of which ${count} are left`;
+    const reason = whyStarting(report)!;
     if (this.#waitingLog.isDue(reason, this.host.clock.now()))
       this.events.onWarning?.(new WaitingError(report.node, reason));
     return true;

@@ -27,7 +27,12 @@ const PERMANENT: ReadonlySet<string> = new Set([
 ]);
 
 /** After these errors, not even one restart is worth trying. */
-const FINAL: ReadonlySet<string> = new Set(['SYNOD_HOST_LOST', 'SYNOD_NODE_REMOVED']);
+const FINAL: ReadonlySet<string> = new Set([
+  'SYNOD_HOST_LOST',
+  'SYNOD_NODE_REMOVED',
+  'SYNOD_REPLAY_DIFFERS',
+  'SYNOD_VERSION_MISSING',
+]);
 
 /** A full disk clears up whenever space is freed, so it does not count towards the restart limit. */
 const TEMPORARY = 'SYNOD_DISK_FULL';

@@ -9,7 +9,7 @@ import type { PaxosSettings } from '../settings.ts';
 import type { Recalled } from './decided-range.ts';
 import type { DecisionLog } from './decisions.ts';
 
-export interface ReplicaInput extends Pick<ReplicaContext, 'onSaved'> {
+export interface ReplicaInput extends Partial<Pick<ReplicaContext, 'onSaved' | 'members'>> {
   readonly node: string;
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;

@@ -1,6 +1,6 @@
 import type { Effect } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import { answerWaiting, applyNext, report } from '../../replication/replica-clients.ts';
+import { admitNext, answerWaiting, applyNext, report } from '../../replication/replica-clients.ts';
 import * as writing from '../../replication/write-behind.ts';
 import type { Pvalue } from '../ballot.ts';
 import type { Accepted } from '../messages.ts';
@@ -61,7 +61,7 @@ export const actions = {
 function applyDecided({ context }: OnlyContext): Effect[] {
   const { log, state } = context;
   const effects: Effect[] = [];
-  for (let batch = log.decided.get(state.applied + 1); batch !== undefined;) {
+  for (let batch = log.decided.get(state.applied + 1); batch !== undefined && admitNext(context, batch);) {
     effects.push(...applyNext(context, batch));
     batch = log.decided.get(state.applied + 1);
   }

@@ -3,12 +3,18 @@ import { setup } from '../../../actors/xstate/library.ts';
 import * as clients from '../../replication/replica-clients.ts';
 import * as close from '../../replication/replica-closing.ts';
 import { closing } from '../../replication/replica-closing.ts';
-import { type LogSize, newReplicaContext, UNWRITTEN_SHARE } from '../../replication/replica-context.ts';
+import {
+  isBlocked,
+  type LogSize,
+  newReplicaContext,
+  UNWRITTEN_SHARE,
+} from '../../replication/replica-context.ts';
 import * as replay from '../../replication/replica-replay.ts';
 import { replaying } from '../../replication/replica-replay.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import * as snapshots from '../../replication/snapshots/replica-snapshots.ts';
 import { installing } from '../../replication/snapshots/replica-snapshots.ts';
+import * as rollout from '../../replication/versions/replica-rollout.ts';
 import * as writing from '../../replication/write-behind.ts';
 import { writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
@@ -43,7 +49,9 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     isBehind: ({ context }: OnlyContext) => isBehind(context),
     // Ignore duplicate replies. Requesting more after a duplicate would duplicate every later reply too.
     hasNewDecisions: ({ context, event }: Arguments) =>
-      event.type === 'decisions' && event.firstSlot + event.batches.length > context.state.applied + 1,
+      event.type === 'decisions' &&
+      event.firstSlot + event.batches.length > context.state.applied + 1 &&
+      !isBlocked(context),
     ...close.guards,
     ...replay.guards,
     ...snapshots.guards,
@@ -55,6 +63,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
   actions: {
     ...close.actions,
     ...replay.actions,
+    ...rollout.actions,
     ...clients.actions,
     ...writing.actions,
     // Must follow `writing.actions`, because it overrides two of them.
@@ -181,6 +190,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
                 'expireForwarded',
                 'expireUnconfirmed',
                 'warnOfDeferred',
+                'askVersions',
+                'journalChecksums',
               ],
             },
           },
@@ -193,6 +204,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     follow: { actions: 'follow' },
     persisted: { guard: 'isPieceToken', actions: 'notePieceStored' },
     status: { actions: 'reportCatchingUp' },
+    askVersions: { actions: 'reportVersions' },
+    versionsReport: { actions: 'noteVersions' },
     backup: { actions: 'offerBackup' },
     leadership: { actions: ['noteLeadership', 'askDecidedAtStart'] },
     readConfirmed: [{ guard: 'isForThisStart', actions: 'noteDecidedAtStart' }, { actions: 'confirm' }],

@@ -63,8 +63,16 @@ export interface Application<Operation = unknown, Result = unknown, Query = unkn
   readonly name: string;
   /** The `import.meta.url` of the module that exports the application. Node threads import it from there. */
   readonly module: string;
-  /** The version of the application's code. Included in the warning when replicas diverge. */
+  /**
+   * The version of the application's code. Change it whenever `apply` changes. All nodes apply an operation with the same
+   * version, and a node that lacks that version stops with `SYNOD_VERSION_MISSING`.
+   */
   readonly version?: string | undefined;
+  /**
+   * The complete application that this version replaces, for a rolling deploy. The nodes keep running it until every member
+   * has the new version, and then all switch at the same log position.
+   */
+  readonly previous?: Application | undefined;
   /**
    * Validates an operation on the client, before it is replicated.
    * @throws SynodError if the operation is invalid.

@@ -10,6 +10,8 @@ import { ReplicaDigests } from '../replica-digests.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
 import type { DeferredRange, StateHeader } from '../state-records.ts';
+import { ApplicationVersions } from '../versions/application-versions.ts';
+import { VersionMissingError } from '../versions/errors.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
 import { isBuiltIn } from './built-in.ts';
@@ -21,6 +23,7 @@ const UNKNOWN: Refusal = { refused: 'SYNOD_UNKNOWN_APPLICATION' };
 
 /** An application with its data. */
 interface LoadedApplication {
+  /** The code of the version in force, or the newest code if the node lacks that version. */
   readonly application: Application;
   readonly store: ApplicationStore;
   readonly digest: ChangeDigest;
@@ -36,6 +39,7 @@ export class Applications {
   readonly #running = new Map<string, LoadedApplication>();
   readonly digests: ReplicaDigests;
   readonly known: KnownApplications;
+  readonly code: ApplicationVersions;
   #deferred: DeferredOperations;
   /** The slot up to which the deferred operations of an application are discarded. */
   readonly #discardedUntil: ReadonlyMap<string, number>;
@@ -55,7 +59,9 @@ export class Applications {
     journal: JournalView,
     applications: readonly Application[],
     discardedUntil: Readonly<Record<string, number>> = {},
+    replayWithVersion?: Readonly<Record<string, string>>,
   ) {
+    this.code = new ApplicationVersions(applications, replayWithVersion);
     this.#journal = journal;
     this.digests = new ReplicaDigests(applications, () => this.isReplaying);
     this.known = new KnownApplications(
@@ -105,7 +111,8 @@ export class Applications {
   }
 
   /** Switches to the generation of records that the header refers to. */
-  load({ generation, versions, applied, digests, deferred }: StateHeader): void {
+  load({ generation, versions, applied, digests, deferred, inForce }: StateHeader): void {
+    this.code.load(inForce);
     this.digests.start(applied, digests);
     const known = new Map(versions);
     for (const application of this.#applications) {
@@ -116,6 +123,7 @@ export class Applications {
       const direct = DirectAccess.of(application, store.records, digest);
       this.#running.set(name, { application, store, digest, direct, version });
     }
+    this.#useVersionsInForce();
     this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
     this.#taking = [];
     this.#deferred = new DeferredOperations(this.#journal, generation, deferred);
@@ -166,17 +174,31 @@ export class Applications {
     return result;
   }
 
-  /** Applies or discards the deferred operations that one application has in one slot, and returns their number. */
+  /** Performs the switches of versions that the slot contains. */
+  endSlot(slot: number): void {
+    if (this.code.endSlot(slot)) this.#useVersionsInForce();
+  }
+
+  /**
+   * Applies or discards the deferred operations that one application has in one slot, and returns their number.
+   * @throws VersionMissingError
+   */
   replayNext(): number {
     const name = this.#replaying;
     if (name === undefined) throw new Error('no deferred operation is left to replay');
     const slot = this.#deferred.firstSlot(name)!;
+    const version = this.#deferred.firstVersion(name);
     const operations = this.#deferred.take(name, slot);
     if (!this.#isDiscarded(name, slot)) {
+      const code = this.code.codeFor(name, version);
+      if (code === undefined)
+        throw new VersionMissingError(name, version, this.code.statusOf(name).available, 'deferred');
+      this.#use(code);
       for (const operation of operations) this.apply(slot, name, unpack(operation));
       this.digests.of(name).endSlot(slot);
     }
     this.#replaying = this.#nextToReplay();
+    if (!this.isReplaying) this.#useVersionsInForce();
     return operations.length;
   }
 
@@ -225,6 +247,18 @@ export class Applications {
     for (const store of this.#stores()) store.records.persisted(transaction);
   }
 
+  #useVersionsInForce(): void {
+    for (const newest of this.#applications)
+      this.#use(this.code.codeFor(newest.name, this.code.inForce(newest.name)) ?? newest);
+  }
+
+  #use(application: Application): void {
+    const running = this.#running.get(application.name)!;
+    if (running.application === application) return;
+    const direct = DirectAccess.of(application, running.store.records, running.digest);
+    this.#running.set(application.name, { ...running, application, direct });
+  }
+
   #stores(): ApplicationStore[] {
     const stores = Array.from(this.#running.values(), ({ store }) => store);
     return this.#deferred.store === undefined ? stores : [...stores, this.#deferred.store];
@@ -233,7 +267,7 @@ export class Applications {
   #defer(slot: number, name: string, operation: unknown): Refusal {
     // The leader gives an operation an invalid name to reject it.
     if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
-    this.#deferred.add(name, slot, operation);
+    this.#deferred.add(name, slot, operation, this.code.inForce(name));
     this.#absent.add(name);
     return DISCARDED;
   }

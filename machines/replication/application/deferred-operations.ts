@@ -1,6 +1,7 @@
 import { pack } from '../../../actors/encoding/codec.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import { DEFERRED, type DeferredRange } from '../state-records.ts';
+import type { Version } from '../versions/application-versions.ts';
 import { ApplicationStore } from './application-store.ts';
 
 /*
@@ -14,8 +15,11 @@ const CACHE_BYTES_MAX = 1024 * 1024;
 /** Equal lengths make the order of the keys that of the numbers. */
 const NUMBER_DIGITS = 16;
 
-/** The operation is encoded on its own, because it may be nested as deeply as a whole record. */
-type DeferredRecord = readonly [slot: number, operation: Uint8Array];
+/**
+ * The operation is encoded on its own, because it may be nested as deeply as a whole record. The version is the one that was
+ * in force in the slot, if any.
+ */
+type DeferredRecord = readonly [slot: number, operation: Uint8Array, version?: Version];
 
 /** The numbers of an application's records. `first` is always less than `end`. */
 interface Queue {
@@ -46,16 +50,22 @@ export class DeferredOperations {
     return Array.from(this.#queues, ([application, { first, end }]) => [application, first, end]);
   }
 
-  add(application: string, slot: number, operation: unknown): void {
+  add(application: string, slot: number, operation: unknown, version: Version = null): void {
     const queue = this.#queues.get(application) ?? { first: 0, end: 0 };
     this.#queues.set(application, queue);
-    const record = pack([slot, pack(operation)] satisfies DeferredRecord);
+    const fields = [slot, pack(operation)] as const;
+    const record = pack((version === null ? fields : [...fields, version]) satisfies DeferredRecord);
     this.#records.write(keyOf(application, queue.end++), record, record.byteLength);
   }
 
   /** Returns the slot of the application's oldest operation, if it has one. */
   firstSlot(application: string): number | undefined {
     return this.#first(application)?.[0];
+  }
+
+  /** Returns the version that was in force in the slot that {@link firstSlot} returns. */
+  firstVersion(application: string): Version {
+    return this.#first(application)?.[2] ?? null;
   }
 
   /** Removes and returns the application's encoded operations of the slot that {@link firstSlot} returns. */

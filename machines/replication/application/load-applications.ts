@@ -1,11 +1,14 @@
 import { SynodError } from '../../../actors/support/errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
+import { type Version, withoutPrevious } from '../versions/application-versions.ts';
 import type { Application } from './application.ts';
 
 /** Identifies an application by module and name, so that a node's thread can load it. */
 export interface ApplicationReference {
   readonly name: string;
   readonly module: string;
+  /** Selects the application if the module exports several versions of it. */
+  readonly version?: Version | undefined;
   /**
    * Plain data for a module that builds its application from options. Such a module exports a factory named
    * `application`.
@@ -22,13 +25,16 @@ export type LoadApplication = (options: unknown) => Promise<Application>;
  */
 export async function loadApplications(references: readonly ApplicationReference[]): Promise<Application[]> {
   return Promise.all(
-    references.map(async ({ name, module, options }) => {
+    references.map(async ({ name, module, version, options }) => {
       const exported = await importModule(module);
       if (options !== undefined) return (exported.application as LoadApplication)(options);
-      const application = Object.values(exported).find(
-        (value) => isApplication(value) && value.name === name,
-      );
-      if (isApplication(application)) return application;
+      const named = Object.values(exported)
+        .filter(isApplication)
+        .filter((application) => application.name === name);
+      const matching =
+        version === undefined ? undefined : named.find((one) => (one.version ?? null) === version);
+      const application = matching ?? withoutPrevious(named)[0];
+      if (application !== undefined) return application;
       throw new SynodError(
         'SYNOD_UNKNOWN_APPLICATION',
         `${module} exports no application named "${name}": set its \`module\` to import.meta.url of the module that exports it`,

@@ -1,6 +1,7 @@
 import type { Address } from '../../../actors/core/address.ts';
 import type { ListedResults } from '../../shared/refusal.ts';
 import type { Difference } from '../replica-digests.ts';
+import type { VersionStatus } from '../versions/application-versions.ts';
 
 // Messages between clients and replicas. They are the same for every replication protocol.
 
@@ -30,6 +31,8 @@ export type Outcome =
   | { readonly kind: 'expired'; readonly session: number }
   /** A replica's barrier, which no client receives. */
   | { readonly kind: 'barrier'; readonly nonce: string }
+  /** A replica's switch of versions, which no client receives. */
+  | { readonly kind: 'switch' }
   /** The bytes are invalid; nothing was applied. */
   | { readonly kind: 'malformed'; readonly error: string };
 export type Reply = { readonly type: 'reply'; readonly outcome: Outcome };
@@ -97,6 +100,10 @@ export type ReplicaStatus = {
   readonly isReplaying?: true;
   /** The number of deferred operations of each application that has any. */
   readonly deferred?: readonly (readonly [application: string, count: number])[];
+  /** The versions of the applications that have any. */
+  readonly versions?: readonly VersionStatus[];
+  /** Set while the replica does not know yet whether it can serve with its code: what it is waiting for. */
+  readonly awaitsCode?: string;
   /** The divergences from other nodes that this node detected while it was the leader. */
   readonly differences?: readonly Difference[];
 };

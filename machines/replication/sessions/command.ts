@@ -30,6 +30,14 @@ export interface BarrierChunk {
   readonly nonce: string;
 }
 
+/** Changes an application's version in force, if it is still `from`. Null stands for code without a version. */
+export interface SwitchChunk {
+  readonly kind: 'switch';
+  readonly application: string;
+  readonly from: string | null;
+  readonly to: string | null;
+}
+
 /** Consecutive operations of one session, numbered `first`, `first + 1`, ... */
 export interface OperationsChunk {
   readonly kind: 'operations';
@@ -48,7 +56,7 @@ export type ChunkNumbers = Omit<OperationsChunk, 'kind' | 'operations'>;
  */
 export type SessionChunk = OpenChunk | OperationsChunk | CloseChunk;
 /** The commands of a client, or a command of a replica. */
-export type Chunk = SessionChunk | BarrierChunk;
+export type Chunk = SessionChunk | BarrierChunk | SwitchChunk;
 
 /** Maximum number of operations in one chunk. */
 export const CHUNK_OPERATIONS_MAX = 65_536;
@@ -66,11 +74,13 @@ const OFFSET_MAX = 2 ** 52;
  *   [1, session, first, acknowledged, [operation, ...], [application, ...], [i, ...]]
  *   [2, session]
  *   [3, nonce]
+ *   [4, application, from, to]
  */
 const OPEN = 0;
 const OPERATIONS = 1;
 const CLOSE = 2;
 const BARRIER = 3;
+const SWITCH = 4;
 /** The first byte of the second form: msgpack's tag for an array of six items. */
 const SIX_ITEMS = 0x96;
 
@@ -87,6 +97,7 @@ export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
   }
   if (chunk.kind === 'close') return pack([CLOSE, checkedSession(chunk.session)]);
   if (chunk.kind === 'barrier') return pack([BARRIER, checkedNonce(chunk.nonce)]);
+  if (chunk.kind === 'switch') return pack([SWITCH, chunk.application, chunk.from, chunk.to]);
   return encodeOperations(
     chunk,
     chunk.operations.map(([application, operation]) => ({ application, operations: [operation] })),
@@ -124,6 +135,7 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   if (parts[0] === OPEN && parts.length <= 3) return checkedOpen(parts[1], parts[2]);
   if (parts[0] === CLOSE && parts.length === 2) return { kind: 'close', session: checkedSession(parts[1]) };
   if (parts[0] === BARRIER && parts.length === 2) return { kind: 'barrier', nonce: checkedNonce(parts[1]) };
+  if (parts[0] === SWITCH && parts.length === 4) return checkedSwitch(parts);
   if (parts[0] === OPERATIONS && (parts.length === 6 || parts.length === 7)) return decodeOperations(parts);
   throw new BadChunkError('a chunk has an unknown kind');
 }
@@ -206,6 +218,13 @@ function checkedOpen(nonce: unknown, offset: unknown): OpenChunk {
   if (offset === undefined) return chunk;
   if (isIntegerAtLeast(offset, OFFSET_MIN) && offset <= OFFSET_MAX) return { ...chunk, offset };
   throw new BadChunkError('a chunk has an invalid session offset');
+}
+
+function checkedSwitch([, application, from, to]: readonly unknown[]): SwitchChunk {
+  const isVersion = (value: unknown): value is string | null => value === null || typeof value === 'string';
+  if (typeof application === 'string' && isVersion(from) && isVersion(to))
+    return { kind: 'switch', application, from, to };
+  throw new BadChunkError('a chunk has an invalid switch of versions');
 }
 
 function checkedNonce(nonce: unknown): string {

@@ -7,6 +7,7 @@ import { importModule } from '../../../actors/support/import-module.ts';
 import type { FileUrl } from '../../../actors/support/module-files.ts';
 import { isFileUrl, moduleUrlOf } from '../../../actors/support/module-files.ts';
 import type { Application } from '../../../machines/replication/application/application.ts';
+import { withoutPrevious } from '../../../machines/replication/versions/application-versions.ts';
 import { chatService } from '../../applications/chat-service/application.ts';
 import { chatroom } from '../../applications/chatroom/application.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
@@ -49,6 +50,7 @@ interface ServeArguments extends NetworkArguments {
   readonly listenMetrics?: string;
   readonly application?: string;
   readonly discardDeferredUntil?: Readonly<Record<string, number>>;
+  readonly replayWithVersion?: Readonly<Record<string, string>>;
   readonly log: 'plain' | 'json';
 }
 
@@ -84,6 +86,11 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
       'discard the operations that release 0.4.0 has rejected, up to a log position, such as kv=120',
       positionList,
     )
+    .option(
+      '--replay-with-version <versions>',
+      'let a new version apply the unsaved operations of an older one, which may change their results, such as account=2',
+      versionList,
+    )
     .addOption(new Option('--log <form>', 'log format').choices(['plain', 'json']).default('plain'));
   withConfigFile(withNetworkOptions(command), ['data', 'tls', 'natsCredentials', 'application']);
   return command.action(async (options: ServeArguments) => {
@@ -101,6 +108,8 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     !PROTOCOL_NAMES.includes(options.protocol as ProtocolName)
   )
     throw new UsageError('--discard-deferred-until requires --protocol raft or paxos');
+  if (options.replayWithVersion !== undefined && !PROTOCOL_NAMES.includes(options.protocol as ProtocolName))
+    throw new UsageError('--replay-with-version requires --protocol raft or paxos');
   const obstacle = options.journal === 'memory' ? obstacleToMemory({ ...options, dataDir: data }) : undefined;
   if (obstacle !== undefined) throw new UsageError(`--journal memory ${obstacle}`);
   const log = openLog(options.log, process.stdout);
@@ -173,11 +182,13 @@ function join(
   application: readonly Application[],
   log: Log,
 ): Promise<AnyCluster> {
-  const { protocol, coordinator, data, join: joins, discardDeferredUntil } = options;
+  const { protocol, coordinator, data, join: joins, discardDeferredUntil, replayWithVersion } = options;
   const replicated = {
     joins,
     application,
-    ...(discardDeferredUntil && { settings: { discardDeferredUntil } }),
+    ...((discardDeferredUntil ?? replayWithVersion) && {
+      settings: { discardDeferredUntil, replayWithVersion },
+    }),
   };
   if (data === undefined)
     return joinCluster({
@@ -217,7 +228,7 @@ async function handOver(member: Cluster, node: number, log: Log): Promise<void> 
 async function applicationsOf({ application: path }: ServeArguments): Promise<readonly Application[]> {
   if (path === undefined) return [kv, chatroom, chatService];
   const exported = Object.values(await importModule(moduleUrlOf(path)));
-  const applications = exported.filter(isApplication);
+  const applications = withoutPrevious(exported.filter(isApplication));
   if (applications.length === 0) throw new UsageError(`--application: ${path} exports no application`);
   return applications;
 }
@@ -238,6 +249,16 @@ function positionList(text: string): Record<string, number> {
     return [application, Number(position)];
   });
   return Object.fromEntries(positions);
+}
+
+function versionList(text: string): Record<string, string> {
+  const versions = text.split(',').map((part) => {
+    const [, application, version] = /^([^=]+)=(.+)$/.exec(part.trim()) ?? [];
+    if (application === undefined)
+      throw new UsageError(`--replay-with-version must be a list such as account=2,stock=7, not "${text}"`);
+    return [application, version];
+  });
+  return Object.fromEntries(versions);
 }
 
 export function nodeNumber(text: string): number {

@@ -53,6 +53,7 @@ export function batchText(batch: Batch): string {
     if (bytes.byteLength > DECODED_BYTES_MAX) return `${bytes.byteLength} bytes`;
     const chunk = decodeChunk(bytes);
     if (chunk.kind === 'operations') return listText(chunk.operations, operationText);
+    if (chunk.kind === 'switch') return `${chunk.application} switches to version ${chunk.to ?? 'none'}`;
     if (chunk.kind === 'barrier') return 'node closes';
     return chunk.kind === 'open' ? 'new client' : 'client leaves';
   });

@@ -33,6 +33,8 @@ export interface Status {
   readonly remarks?: readonly string[];
   /** One line for each node and application with deferred operations. A script needs them before a rollback. */
   readonly deferred?: readonly string[];
+  /** One line for each node and application with a version. */
+  readonly versions?: readonly string[];
   /** The server of the shell's client. */
   readonly own?: number | undefined;
 }
@@ -55,7 +57,7 @@ function protocolStatus(cluster: AnyCluster): Promise<Status> {
 
 /** Prints a table with one row per node, followed by the links that are cut. */
 export function printStatus(
-  { noun, rows, cut, remarks = [], deferred = [], own }: Status,
+  { noun, rows, cut, remarks = [], deferred = [], versions = [], own }: Status,
   print: (line: string) => void,
   isInteractive: boolean,
 ): void {
@@ -71,7 +73,7 @@ export function printStatus(
   for (const line of table.toString().split('\n')) print(line);
   const links = cut.map(([a, b]) => `${a}-${b}`).join(' ');
   if (cut.length > 0) print(isInteractive ? `cut links: ${links}` : `cut: ${links}`);
-  for (const line of deferred) print(line);
+  for (const line of [...versions, ...deferred]) print(line);
   if (isInteractive) for (const remark of remarks) print(remark);
 }
 
@@ -102,7 +104,13 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
       ([name, count]) => `deferred operations of "${name}" on node ${node}: ${count}`,
     ),
   );
-  return { noun: 'node', rows, cut, remarks, deferred };
+  const versions = nodes.flatMap(({ node, versions: statuses = {} }) =>
+    Object.entries(statuses).map(([name, { inForce, available }]) => {
+      const own = available.map((version) => version ?? 'none').join(', ');
+      return `versions of "${name}" on node ${node}: ${own} (in force: ${inForce ?? 'none'})`;
+    }),
+  );
+  return { noun: 'node', rows, cut, remarks, deferred, versions };
 }
 
 function raftRoleOf(leads: boolean, hasVote: boolean): string {

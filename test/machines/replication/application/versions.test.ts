@@ -1,0 +1,219 @@
+import { expect } from 'chai';
+import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
+import { accountOf, Releases } from './releases.ts';
+
+/** No store is written unless something asks for it. */
+const UNSAVED = { settings: { writeBehindMs: 600_000 } };
+
+async function inForce({ cluster, drive }: Releases): Promise<unknown[]> {
+  const { nodes } = await drive(cluster.status());
+  return nodes.map(({ versions }) => versions?.account?.inForce);
+}
+
+function codesOf({ stops }: Releases): string[] {
+  return stops.map(({ code }) => code);
+}
+
+for (const protocol of PROTOCOL_NAMES) {
+  describe(`a ${protocol} cluster that is stopped for a deploy`, () => {
+    it('switches to a new version after a normal close, and back again', async () => {
+      await using releases = await Releases.start(protocol, '1', UNSAVED);
+      await releases.credit();
+      await releases.close();
+      await releases.start('2');
+      expect(await releases.credit()).to.equal(3);
+      await releases.close();
+      await releases.start('1');
+      expect(await releases.credit()).to.equal(4);
+      expect(await releases.balances()).to.deep.equal([4, 4, 4]);
+    });
+
+    it('switches without a member that is down, and later sends it the old results', async () => {
+      await using releases = await Releases.start(protocol, '1', UNSAVED);
+      await releases.credit();
+      await releases.kill([2]);
+      await releases.credit();
+      await releases.close([0, 1]);
+      await releases.start('2', [0, 1]);
+      expect(await releases.credit()).to.equal(4);
+      await releases.start('2', [2]);
+      expect(await releases.balances()).to.deep.equal([4, 4, 4]);
+    });
+
+    it('refuses a new version after a kill, until the old one has saved its results', async () => {
+      await using releases = await Releases.start(protocol, '1', UNSAVED);
+      await releases.credit();
+      await releases.kill();
+      await releases.start('2');
+      await releases.wait(5000);
+      expect(releases.stops[0]).to.include({ code: 'SYNOD_VERSION_MISSING' });
+      expect(releases.stops[0]!.message).to.match(/needs version "1".*only version "2".*replayWithVersion/);
+      await releases.kill();
+      await releases.start('1');
+      await releases.wait(1000);
+      await releases.close();
+      await releases.start('2');
+      expect(await releases.credit()).to.equal(3);
+    });
+
+    it('applies the unsaved operations with `previous` after a kill', async () => {
+      await using releases = await Releases.start(protocol, '1', UNSAVED);
+      await releases.credit();
+      await releases.kill();
+      await releases.start('2 1');
+      await releases.wait(1000);
+      expect(await releases.credit()).to.equal(3);
+    });
+
+    for (const old of ['1', '?1'])
+      it(`replays the operations of release ${old} only with the version that replayWithVersion names`, async () => {
+        await using releases = await Releases.start(protocol, old, UNSAVED);
+        await releases.credit();
+        await releases.wait(200);
+        await releases.kill();
+        releases.settings.replayWithVersion = { account: '5' };
+        await releases.start('2');
+        await releases.wait(5000);
+        expect(releases.stops).to.not.have.length(0);
+        await releases.kill();
+        await releases.start('5');
+        await releases.wait(1000);
+        expect(await releases.credit()).to.equal(10);
+      });
+
+    for (const [when, pauseMs, credits] of [
+      ['the next write', 0, 2],
+      ['an idle moment', 200, 1],
+    ] as const)
+      it(`refuses changed code without a version, by the checksum from ${when}`, async () => {
+        await using releases = await Releases.start(protocol, '?1', { ...UNSAVED, nodes: 1 });
+        for (let count = 0; count < credits; count++) await releases.credit();
+        await releases.wait(pauseMs);
+        await releases.kill();
+        await releases.start('?2');
+        await releases.wait(1000);
+        expect(codesOf(releases)).to.deep.equal(['SYNOD_REPLAY_DIFFERS']);
+        await releases.start('?1');
+        expect(await releases.balances()).to.deep.equal([credits]);
+      });
+
+    it('adopts the first version that opens data without one', async () => {
+      await using releases = await Releases.start(protocol, '?1', UNSAVED);
+      await releases.credit();
+      await releases.kill();
+      await releases.start('1');
+      expect(await releases.credit()).to.equal(2);
+      expect(await inForce(releases)).to.deep.equal(['1', '1', '1']);
+    });
+
+    it('sends a lagging node the results of old code without a version', async () => {
+      await using releases = await Releases.start(protocol, '?1');
+      await releases.close([2]);
+      await releases.credit();
+      await releases.close([0, 1]);
+      await releases.start('?2', [0, 1]);
+      await releases.wait(1000);
+      await releases.start('?2', [2]);
+      expect(await releases.balances()).to.deep.equal([1, 1, 1]);
+    });
+  });
+
+  describe(`a rolling deploy of a ${protocol} cluster`, () => {
+    for (const old of ['1', '?1'])
+      it(`runs release ${old} until every member has the new version`, async () => {
+        await using releases = await Releases.start(protocol, old);
+        await releases.roll(`2 ${old}`, [0, 1]);
+        expect(await releases.credit()).to.equal(1);
+        await releases.close([2]);
+        await releases.wait(5000);
+        expect(await releases.credit()).to.equal(2);
+        const { nodes } = await releases.drive(releases.cluster.status());
+        const version = old === '1' ? '1' : null;
+        expect(nodes[0]!.versions).to.deep.equal({
+          account: { inForce: version, available: ['2', version] },
+        });
+        await releases.start(`2 ${old}`, [2]);
+        await releases.wait(500);
+        expect(await inForce(releases)).to.deep.equal(['2', '2', '2']);
+        await releases.roll('2');
+        expect(await releases.credit()).to.equal(4);
+        expect(await releases.balances()).to.deep.equal([4, 4, 4]);
+      });
+
+    it('rolls back with the old code before the switch, and with the new code as `previous` after it', async () => {
+      await using releases = await Releases.start(protocol, '1');
+      await releases.roll('2 1', [0, 1]);
+      await releases.roll('1', [0, 1]);
+      expect(await releases.credit()).to.equal(1);
+      await releases.roll('2 1');
+      expect(await releases.credit()).to.equal(3);
+      await releases.roll('1 2');
+      expect(await releases.credit()).to.equal(4);
+      expect(releases.stops).to.deep.equal([]);
+    });
+
+    for (const [running, other] of [
+      ['1', '2'],
+      ['2 1', '1'],
+      ['?1', '2'],
+    ] as const)
+      it(`stops a node with release ${other} while the others run release ${running}`, async () => {
+        await using releases = await Releases.start(protocol, running);
+        await releases.credit();
+        await releases.roll(other, [0]);
+        expect(codesOf(releases)).to.deep.equal(['SYNOD_VERSION_MISSING']);
+        expect(releases.stops[0]!.message).to.include('Other nodes are running that version');
+        const balance = await releases.credit();
+        await releases.start(running, [0]);
+        expect(await releases.balances()).to.deep.equal([balance, balance, balance]);
+      });
+
+    it('lets a new operation wait for the switch, without holding up the others', async () => {
+      await using releases = await Releases.start(protocol, '1');
+      const client = await releases.client();
+      await releases.roll('2 1', [0, 1]);
+      const doubled = client.execute(accountOf('2 1'), ['double', 'waiting']);
+      expect(await releases.credit()).to.equal(1);
+      const impatient = client.execute(accountOf('2 1'), ['double', 'impatient'], { timeoutMs: 1000 });
+      expect(await releases.drive(impatient.catch(({ code }) => code))).to.equal('SYNOD_UNKNOWN_OPERATION');
+      await releases.roll('2 1', [2]);
+      expect(await releases.drive(doubled)).to.equal(2);
+    });
+
+    it('adds an application with a version one node at a time', async () => {
+      await using releases = await Releases.start(protocol, 'none');
+      await releases.roll('1', [2]);
+      expect((await releases.drive(releases.cluster.status())).nodes[2]!.ready).to.equal(true);
+      await releases.roll('1', [0, 1]);
+      expect(await releases.credit()).to.equal(1);
+    });
+
+    it('applies each deferred operation with the version of its time', async () => {
+      await using releases = await Releases.start(protocol, '1');
+      await releases.roll('none', [2]);
+      await releases.credit();
+      await releases.roll('2 1', [0, 1]);
+      // A leader without the application would reject the operation.
+      await releases.roll('none', [2]);
+      expect(await releases.credit()).to.equal(3);
+      await releases.roll('2', [2]);
+      expect(codesOf(releases)).to.deep.equal(['SYNOD_VERSION_MISSING']);
+      await releases.start('2 1', [2]);
+      expect(await releases.balances()).to.deep.equal([3, 3, 3]);
+    });
+  });
+}
+
+describe('a new member of a cluster that has switched versions', () => {
+  it('needs only the version in force', async () => {
+    await using releases = await Releases.start('raft', '1');
+    await releases.credit();
+    await releases.kill();
+    await releases.start('2 1');
+    await releases.wait(1000);
+    await releases.credit();
+    releases.releases.set('3', '2');
+    await releases.drive(releases.cluster.addNode());
+    expect(await releases.balances()).to.deep.equal([3, 3, 3, 3]);
+  });
+});
