@@ -19,6 +19,7 @@ describe('synod serve with deferred operations', () => {
       await client.execute(counter, ['a', 1]);
       position = (await cluster.status()).nodes[0]!.applied!;
       await client.execute(counter, ['a', 1]);
+      await cluster.crash(0);
     }
     const list = `0=${members[0]}`;
     const serve = ['serve', '--node', '0', '--members', list, '--data', dataDir];

@@ -62,6 +62,7 @@ describe('createCluster with real threads and disks', () => {
         expect(await codeOf(openChatroom(cluster, client, 'ann').send('hello'))).to.equal(
           'SYNOD_UNKNOWN_APPLICATION',
         );
+        await Promise.all(cluster.nodes.map((node) => cluster.crash(node)));
       }
       {
         await using cluster = await open('data', chatroom, 1);

@@ -120,6 +120,7 @@ describe('Multi-Paxos with a log larger than one frame', () => {
       const store = openKeyValueStore(await cluster.client(wait));
       for (let number = 1; number <= 66; number++)
         await store.put('large', new Uint8Array(1024 ** 2).fill(number));
+      await Promise.all(cluster.nodes.map((node) => cluster.crash(node)));
     }
     await using cluster = await createCluster(options);
     const store = openKeyValueStore(await cluster.client(wait));

@@ -51,6 +51,26 @@ describe('cluster option validation', () => {
       { ...paxos, protocol: undefined },
       /^protocol: expected one of 'paxos', 'raft'.*; received undefined/,
     ],
+    [
+      'a version that is not a string',
+      { ...paxos, application: { ...echo, version: 2 } },
+      /^application.version: /,
+    ],
+    [
+      '`previous` without a version',
+      { ...paxos, application: { ...echo, previous: echo } },
+      /^application.version: /,
+    ],
+    [
+      '`previous` with the same version',
+      { ...paxos, application: { ...echo, version: '1', previous: { ...echo, version: '1' } } },
+      /^application.previous.version: /,
+    ],
+    [
+      '`previous` with another name',
+      { ...paxos, application: { ...echo, version: '1', previous: kv } },
+      /^application.previous.name: /,
+    ],
     ['an unknown protocol', { ...paxos, protocol: 'Paxos' }, /^protocol: expected .*; received "Paxos"/],
     [
       'a string instead of a number',

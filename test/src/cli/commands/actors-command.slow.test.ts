@@ -190,6 +190,7 @@ describe('the stored actors of a replicated folder', () => {
       const client = await cluster.client();
       await openKeyValueStore(client).put('colour', 'blue');
       await openActors(client, counters).start({ id: 'a', input: { from: 5 } });
+      await cluster.crash(0);
     }
     await using stored = await openStoredActors(dataDir, { applications: [counters.name] });
     expect(stored.shards.flatMap((shard) => [...shard.keys()].map(([, id]) => id))).to.deep.equal(['a']);
@@ -203,6 +204,7 @@ describe('the stored actors of a replicated folder', () => {
       const settings = { writeBehindMs: 1e9 };
       await using cluster = await createCluster({ ...options, application: counters, settings });
       await openActors(await cluster.client(), counters).start({ id: 'a', input: { from: 5 } });
+      await cluster.crash(0);
     }
     {
       await using cluster = await createCluster({ ...options, application: kv });
