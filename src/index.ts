@@ -36,6 +36,7 @@ export type {
   ApplicationState,
   ReadableState,
 } from '../machines/replication/application/application.ts';
+export type { Rejection } from '../machines/shared/refusal.ts';
 export { chatService } from './applications/chat-service/application.ts';
 export { ChatStatus } from './applications/chat-service/chat-status.ts';
 export {
@@ -46,8 +47,14 @@ export {
 } from './applications/chat-service/client.ts';
 export { chatroom } from './applications/chatroom/application.ts';
 export { type Chatroom, openChatroom } from './applications/chatroom/client.ts';
+export {
+  type ApplicationDefinition,
+  type DefinedApplication,
+  defineApplication,
+} from './applications/define-application.ts';
 export { kv } from './applications/key-value-store/application.ts';
 export { type KeyValueStore, openKeyValueStore } from './applications/key-value-store/client.ts';
+export type { ReadableTypedState, TypedState } from './applications/typed-state.ts';
 export type { Client } from './client/client.ts';
 export type { ClientOptions, QueryOptions } from './client/client-options.ts';
 export type { EventualClient } from './client/eventual/eventual-client.ts';

@@ -24,6 +24,11 @@ export interface ReadableState {
 /** Read and write access to an application's data during `apply`. */
 export interface ApplicationState extends ReadableState {
   /**
+   * The position of this operation among those that the application has applied, counted from 1. It is the same on
+   * every node, so it can serve as a revision or a fencing token. An operation that throws uses up no position.
+   */
+  readonly position: number;
+  /**
    * Sets the value of a key, or deletes the key if the value is undefined. Throws if the value is not plain data
    * or exceeds 16 MiB. The write is discarded if `apply` throws.
    */
@@ -38,7 +43,8 @@ export interface ApplicationState extends ReadableState {
  * other than `state`. Operations, results, queries and answers must be plain data that msgpack can encode.
  *
  * If `apply` throws, the operation fails on every replica and its writes are discarded. The caller receives a
- * `RefusedError` with the error's message, and with its code if that starts with `SYNOD_`. Returning exactly
+ * `RefusedError` with the error's message, and with its code if that starts with `SYNOD_`. The `code` and `data`
+ * of a deliberate rejection are in its `rejection`, and the origin of any other error in its `stack`. Returning exactly
  * `{ refused: 'SYNOD_...' }` from `apply` or `query` also gives the caller a `RefusedError`, but the writes
  * of `apply` are kept.
  *
