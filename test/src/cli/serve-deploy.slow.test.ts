@@ -45,7 +45,11 @@ describe('a deploy of an application to `synod serve`', () => {
       };
       const nodes = [0, 1, 2].map((node) => serve(node, first));
       try {
-        await using cluster = await connectCluster({ members: Object.values(members), timeoutMs: 60_000 });
+        await using cluster = await connectCluster({
+          members: Object.values(members),
+          timeoutMs: 60_000,
+          onWarning: () => {},
+        });
         const client = await cluster.client({ timeoutMs: 120_000 });
         const [old, current] = [await load(first), await load(second)];
         const results: (readonly [version: number, balance: number])[] = [];
@@ -126,7 +130,11 @@ describe('a deploy of an application to `synod serve`', () => {
     const child = workplace.start([...serve, '--replay-with-version', 'account=2']);
     const exit = ended(child);
     try {
-      await using cluster = await connectCluster({ members: [members[0]], timeoutMs: 60_000 });
+      await using cluster = await connectCluster({
+        members: [members[0]],
+        timeoutMs: 60_000,
+        onWarning: () => {},
+      });
       expect(await (await cluster.client()).query(application, null)).to.equal(2);
     } finally {
       child.kill('SIGKILL');
