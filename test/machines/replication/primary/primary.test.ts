@@ -10,7 +10,7 @@ import { applyToJournal } from '../../../../machines/replication/primary/journal
 import type { FromProgram } from '../../../../machines/replication/primary/messages.ts';
 import { HOSTED } from '../../../../machines/replication/primary/messages.ts';
 import { primary } from '../../../../machines/replication/primary/primary.ts';
-import { decodeChunk } from '../../../../machines/replication/sessions/command.ts';
+import { decodeChunk, type SessionChunk } from '../../../../machines/replication/sessions/command.ts';
 import { DISCARDED } from '../../../../machines/replication/sessions/session-table.ts';
 import { RoleDriver, sent } from '../../role-driver.ts';
 
@@ -94,7 +94,7 @@ class PrimaryDriver {
   apply(): readonly Effect[] {
     const requests = sent(this.#effects.splice(0), 'request');
     return requests.flatMap(([, request]) => {
-      const chunk = decodeChunk((request as unknown as { chunk: Uint8Array }).chunk);
+      const chunk = decodeChunk((request as unknown as { chunk: Uint8Array }).chunk) as SessionChunk;
       if (chunk.kind === 'open')
         return this.receive({
           type: 'reply',
