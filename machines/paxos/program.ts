@@ -3,6 +3,7 @@ import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
+import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
@@ -50,13 +51,21 @@ export const program: LoadProgram = async (world, options) => {
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   await makeRoom(store, settings);
-  const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
+  const state = new ReplicatedState(
+    store,
+    applications,
+    world.raiseFormat,
+    settings.discardDeferredUntil,
+    settings.replayWithVersion,
+  );
+  state.replayCheck.begin(journal);
   const programs = await programsOf(
     applications,
     { leaderRole: 'leader', electionTimeoutMs: settings.electionTimeoutMs },
     state,
     world,
   );
+  const { drain, onSaved } = drainAndSave(programs.drain, world);
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;
   const nonce = memory === 'new' && !hasLostJournal ? 0 : random.integer(1, NONCE_MAX);
   const isNew = !hasLostJournal && compareBallots(records.ballot, LOWEST_BALLOT) === 0;
@@ -97,6 +106,8 @@ export const program: LoadProgram = async (world, options) => {
           nonce,
           floorAtStart: records.floor,
           programs: Object.keys(programs.roles),
+          onSaved,
+          members: () => ({ all: nodes, voters: nodes }),
         } satisfies ReplicaInput,
       },
       {
@@ -119,6 +130,7 @@ export const program: LoadProgram = async (world, options) => {
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
-    ...(programs.drain && { drain: programs.drain }),
+    takeLazyWrites: () => state.replayCheck.takeWrites(),
+    drain,
   };
 };

@@ -3,6 +3,7 @@ import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
+import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
@@ -41,7 +42,14 @@ export const program: LoadProgram = async (world, options) => {
   );
   const applications = await loadApplications(references);
   await makeRoom(store, settings);
-  const state = new ReplicatedState(store, applications, world.raiseFormat, settings.discardDeferredUntil);
+  const state = new ReplicatedState(
+    store,
+    applications,
+    world.raiseFormat,
+    settings.discardDeferredUntil,
+    settings.replayWithVersion,
+  );
+  state.replayCheck.begin(journal);
   const records = loadServerRecords(journal, state, nodes);
   const { base, entries } = records.log;
   const slots = (entries as Entry[]).map(({ batch }, offset) => ({ slot: base.index + 1 + offset, batch }));
@@ -78,6 +86,7 @@ export const program: LoadProgram = async (world, options) => {
     state,
     world,
   );
+  const { drain, onSaved } = drainAndSave(programs.drain, world);
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
     keepAlives: ['heartbeat', 'heartbeatReply', ...PROGRAM_KEEP_ALIVES],
@@ -118,11 +127,14 @@ export const program: LoadProgram = async (world, options) => {
           readClock: clockReader(world),
           initialConfiguration: initialConfiguration(nodes),
           programs: Object.keys(programs.roles),
+          onSaved,
+          members: () => ({ all: current(), voters: members()?.voterSets?.[0] ?? nodes }),
         } satisfies ReplicaInput,
       },
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
-    ...(programs.drain && { drain: programs.drain }),
+    takeLazyWrites: () => state.replayCheck.takeWrites(),
+    drain,
   };
 };

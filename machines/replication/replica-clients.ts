@@ -138,6 +138,13 @@ export const actions = {
   },
 };
 
+/** Returns whether the node has the code for the next log slot. If not, the replica is blocked from now on. */
+export function admitNext({ state, rollout }: ReplicaContext, batch: Batch): boolean {
+  const application = state.blockerOf(batch);
+  if (application !== undefined) rollout.blocked = { slot: state.applied + 1, application };
+  return application === undefined;
+}
+
 /** Applies the next log slot, and replies to the clients of its commands. */
 export function applyNext(context: ReplicaContext, batch: Batch, anchor?: unknown): Effect[] {
   const { state } = context;
@@ -172,8 +179,24 @@ export function report(
     ...(isCatchingUp && { isCatchingUp }),
     ...(isReplaying && { isReplaying }),
     ...(deferred.length > 0 && { deferred }),
+    ...versionsStatusOf(state),
     ...(differences.length > 0 && { differences }),
   });
+}
+
+function versionsStatusOf({
+  code,
+  replayCheck,
+  installing,
+}: ReplicatedState): Pick<ReplicaStatus, 'versions' | 'awaitsCode'> {
+  const versions = code.statuses.filter(({ inForce, available }) => (inForce ?? available[0]) !== null);
+  const status = versions.length > 0 ? { versions } : {};
+  if (installing !== undefined) return status;
+  if (replayCheck.isPending)
+    return { ...status, awaitsCode: 'is checking the results of its unsaved operations' };
+  const [awaited] = code.awaited;
+  if (awaited === undefined) return status;
+  return { ...status, awaitsCode: `is waiting for the cluster to switch to its version of "${awaited}"` };
 }
 
 function leadershipOf({ leader }: ReplicaContext): Leadership {
@@ -209,6 +232,7 @@ function forward(context: ReplicaContext, request: Request): Effect {
     return send<Request>(addressOf(leader!, 'replica'), request);
   }
   const client = request.client!;
+  if (mustWait(context, request.chunk)) return reject(client);
   clients.delete(request.key);
   clients.set(request.key, client);
   if (clients.size > CLIENTS_MAX) for (const key of clients.keys()) if (clients.delete(key)) break;
@@ -228,6 +252,12 @@ function stampOf({ readClock, state, settings }: ReplicaContext): KeyStamp {
   };
 }
 
+/** Returns whether the leader must keep a chunk out of the log for now. Its client sends it again. */
+function mustWait({ closing, state }: ReplicaContext, chunk: Uint8Array): boolean {
+  const { known, code } = state;
+  return known.hasAny(chunk, code.awaited) || (closing !== undefined && known.hasAny(chunk, known.deployed));
+}
+
 /**
  * Asks waiting clients to retry now instead of after a timeout. Only the replica on the leader's node replies
  * to clients, so their requests may be lost when the leader changes.
@@ -240,7 +270,12 @@ function rejectWaiting({ clients }: ReplicaContext): Effect[] {
 
 /** Sends an outcome to its client. Only the replica that proposed the command knows the client. */
 function replyTo(context: ReplicaContext, outcome: Outcome): Effect[] {
-  if (outcome.kind === 'malformed') return [];
+  if (outcome.kind === 'malformed' || outcome.kind === 'switch') return [];
+  if (outcome.kind === 'barrier') {
+    context.clients.delete(outcome.nonce);
+    if (context.closing?.barrier === outcome.nonce) context.closing.barrier = undefined;
+    return [];
+  }
   const client = context.clients.get(outcome.kind === 'opened' ? outcome.nonce : outcome.session);
   if (outcome.kind === 'opened') context.clients.delete(outcome.nonce);
   if (outcome.kind === 'closed') context.clients.delete(outcome.session);

@@ -3,6 +3,7 @@ import type { Application } from '../../machines/replication/application/applica
 import type { Follow, Followed, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
 import { TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
+import { awaitingSwitch, hasPrevious } from './await-switch.ts';
 import { BaseClient, type BaseClientDependencies } from './base-client.ts';
 import { abortError, type CallKind, kindOf } from './call-group.ts';
 import {
@@ -171,6 +172,7 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(EXECUTE_OPTIONS, options);
       application.check?.(operation);
+      if (hasPrevious(application)) return this.#executeAwaitingSwitch(application.name, operation, options);
       const { timeoutMs = this.timeoutMs, signal, idempotencyKey } = options ?? NO_OPTIONS;
       if (signal?.aborted) throw abortError(`an operation of ${application.name}`, signal, false);
       this.#lastOperation = kindOf(application, timeoutMs, this.#lastOperation, signal);
@@ -215,6 +217,7 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(QUERY_OPTIONS, options);
       application.checkQuery?.(query);
+      if (hasPrevious(application)) return this.#queryAwaitingSwitch(application.name, query, options);
       const {
         timeoutMs = this.timeoutMs,
         consistency = 'linearizable',
@@ -326,5 +329,22 @@ export class Client extends BaseClient {
     this.#session.close();
     this.#queries.close();
     this.#requests.close();
+  }
+
+  #executeAwaitingSwitch(name: string, operation: unknown, options?: ExecuteOptions): Promise<unknown> {
+    const { copy } = plainInput(name, 'an operation', operation);
+    const limits = { timeoutMs: options?.timeoutMs ?? this.timeoutMs, signal: options?.signal };
+    return awaitingSwitch(this.#gateway.clock, limits, (timeoutMs) =>
+      this.execute({ name }, copy, { ...options, timeoutMs }),
+    );
+  }
+
+  #queryAwaitingSwitch<Answer>(name: string, query: unknown, options?: QueryOptions): Promise<Answer> {
+    const { copy } = plainInput(name, 'a query', query);
+    const application = { name } as Queried<unknown, Answer>;
+    const limits = { timeoutMs: options?.timeoutMs ?? this.timeoutMs, signal: options?.signal };
+    return awaitingSwitch(this.#gateway.clock, limits, (timeoutMs) =>
+      this.query(application, copy, { ...options, timeoutMs }),
+    );
   }
 }

@@ -11,8 +11,11 @@ import type { ScannedChunk } from '../sessions/command.ts';
 import type { KeyClaim } from '../sessions/key-claim.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
 import type { DeferredRange, StateHeader } from '../state-records.ts';
+import { ApplicationVersions } from '../versions/application-versions.ts';
+import { VersionMissingError } from '../versions/errors.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
+import { isBuiltIn } from './built-in.ts';
 import { DeferredOperations } from './deferred-operations.ts';
 import { DirectAccess } from './direct-access.ts';
 import { IdempotencyKeys } from './idempotency-keys.ts';
@@ -22,6 +25,7 @@ const UNKNOWN: Refusal = { refused: 'SYNOD_UNKNOWN_APPLICATION' };
 
 /** An application with its data. */
 interface LoadedApplication {
+  /** The code of the version in force, or the newest code if the node lacks that version. */
   readonly application: Application;
   readonly store: ApplicationStore;
   readonly digest: ChangeDigest;
@@ -40,6 +44,7 @@ export class Applications {
   readonly #running = new Map<string, LoadedApplication>();
   readonly digests: ReplicaDigests;
   readonly known: KnownApplications;
+  readonly code: ApplicationVersions;
   #deferred: DeferredOperations;
   #keys: IdempotencyKeys;
   /** The slot up to which the deferred operations of an application are discarded. */
@@ -60,10 +65,15 @@ export class Applications {
     journal: JournalView,
     applications: readonly Application[],
     discardedUntil: Readonly<Record<string, number>> = {},
+    replayWithVersion?: Readonly<Record<string, string>>,
   ) {
+    this.code = new ApplicationVersions(applications, replayWithVersion);
     this.#journal = journal;
     this.digests = new ReplicaDigests(applications, () => this.isReplaying);
-    this.known = new KnownApplications(applications.map(({ name }) => name));
+    this.known = new KnownApplications(
+      applications.map(({ name }) => name),
+      applications.filter((application) => !isBuiltIn(application)).map(({ name }) => name),
+    );
     this.#deferred = new DeferredOperations(journal, 0);
     this.#keys = new IdempotencyKeys(journal, 0);
     this.#discardedUntil = new Map(Object.entries(discardedUntil));
@@ -109,7 +119,8 @@ export class Applications {
   }
 
   /** Switches to the generation of records that the header refers to. */
-  load({ generation, versions, applied, digests, deferred }: StateHeader): void {
+  load({ generation, versions, applied, digests, deferred, inForce }: StateHeader): void {
+    this.code.load(inForce);
     this.digests.start(applied, digests);
     const known = new Map(versions);
     for (const application of this.#applications) {
@@ -120,6 +131,7 @@ export class Applications {
       const direct = DirectAccess.of(application, store.records, digest);
       this.#running.set(name, { application, store, digest, direct, version });
     }
+    this.#useVersionsInForce();
     this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
     this.#taking = [];
     this.#deferred = new DeferredOperations(this.#journal, generation, deferred);
@@ -172,17 +184,31 @@ export class Applications {
     return result;
   }
 
-  /** Applies or discards the deferred operations that one application has in one slot, and returns their number. */
+  /** Performs the switches of versions that the slot contains. */
+  endSlot(slot: number): void {
+    if (this.code.endSlot(slot)) this.#useVersionsInForce();
+  }
+
+  /**
+   * Applies or discards the deferred operations that one application has in one slot, and returns their number.
+   * @throws VersionMissingError
+   */
   replayNext(): number {
     const name = this.#replaying;
     if (name === undefined) throw new Error('no deferred operation is left to replay');
     const slot = this.#deferred.firstSlot(name)!;
+    const version = this.#deferred.firstVersion(name);
     const operations = this.#deferred.take(name, slot);
     if (!this.#isDiscarded(name, slot)) {
-      for (const [, operation, claim] of operations) this.apply(slot, name, unpack(operation), claim);
+      const code = this.code.codeFor(name, version);
+      if (code === undefined)
+        throw new VersionMissingError(name, version, this.code.statusOf(name).available, 'deferred');
+      this.#use(code);
+      for (const [, operation, , claim] of operations) this.apply(slot, name, unpack(operation), claim);
       this.digests.of(name).endSlot(slot);
     }
     this.#replaying = this.#nextToReplay();
+    if (!this.isReplaying) this.#useVersionsInForce();
     return operations.length;
   }
 
@@ -231,6 +257,18 @@ export class Applications {
     for (const store of this.#stores()) store.records.persisted(transaction);
   }
 
+  #useVersionsInForce(): void {
+    for (const newest of this.#applications)
+      this.#use(this.code.codeFor(newest.name, this.code.inForce(newest.name)) ?? newest);
+  }
+
+  #use(application: Application): void {
+    const running = this.#running.get(application.name)!;
+    if (running.application === application) return;
+    const direct = DirectAccess.of(application, running.store.records, running.digest);
+    this.#running.set(application.name, { ...running, application, direct });
+  }
+
   #stores(): ApplicationStore[] {
     const stores = Array.from(this.#running.values(), ({ store }) => store);
     return [...stores, this.#deferred.store, this.#keys.store].filter((store) => store !== undefined);
@@ -244,7 +282,7 @@ export class Applications {
   #defer(slot: number, name: string, operation: unknown, claim?: KeyClaim): Refusal {
     // The leader gives an operation an invalid name to reject it.
     if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
-    this.#deferred.add(name, slot, operation, claim);
+    this.#deferred.add(name, slot, operation, this.code.inForce(name), claim);
     this.#absent.add(name);
     return DISCARDED;
   }

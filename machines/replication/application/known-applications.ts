@@ -26,8 +26,11 @@ export const REJECTED: NamedOperation = ['', null];
 export class KnownApplications {
   readonly #names: readonly string[];
   readonly #packedNames: readonly Uint8Array[];
+  /** The applications that are not built in, and whose `apply` a deploy may therefore change. */
+  readonly deployed: readonly string[];
 
-  constructor(names: readonly string[]) {
+  constructor(names: readonly string[], deployed: readonly string[] = []) {
+    this.deployed = deployed;
     this.#names = names;
     this.#packedNames = names.map((name) => pack(name));
   }
@@ -48,6 +51,14 @@ export class KnownApplications {
   hasOthers(bytes: Uint8Array): boolean {
     const operations = this.#decodeIfNeeded(bytes)?.operations ?? [];
     return operations.some(([name]) => name !== REJECTED[0] && !this.has(name));
+  }
+
+  /** Returns whether the chunk has an operation for one of these known applications. */
+  hasAny(bytes: Uint8Array, names: readonly string[]): boolean {
+    if (names.length === 0) return false;
+    const only = this.#names[this.#packedNames.findIndex((name) => isOnlyFor(bytes, name))];
+    if (only !== undefined) return names.includes(only);
+    return decodeIfOperations(bytes)?.operations.some(([name]) => names.includes(name)) ?? false;
   }
 
   /** Decodes a chunk, unless it cannot have an operation for another application. */
