@@ -84,11 +84,8 @@ export class IdempotencyKeys {
 
   #keep(application: string, ledger: Ledger, claim: KeyClaim, stamp: KeyStamp, result: unknown): void {
     const kept = packedBytesOver(KEPT_RESULT_BYTES_MAX, result) === undefined ? result : notKept();
-    const listed = listResults([kept]);
-    const encoded = pack(listed);
-    const resultBytes =
-      kept instanceof FailedOperation ? pack(listed.results).byteLength + MESSAGE_BYTES : encoded.byteLength;
-    const bytes = KEY_BYTES + resultBytes;
+    const encoded = pack(listResults([kept]));
+    const bytes = KEY_BYTES + (kept instanceof FailedOperation ? bytesOfFailure(kept) : encoded.byteLength);
     const expiryMs = (Math.floor((ledger.time.nowMs + stamp.keysMs) / EXPIRY_STEP_MS) + 1) * EXPIRY_STEP_MS;
     this.#records.put(resultKey(application, claim.key), [claim.digest, encoded] satisfies KeyRecord);
     this.#records.put(expiryKey(application, expiryMs, claim.key), bytes);
@@ -144,6 +141,10 @@ function expiryPrefix(application: string): string {
 
 function expiryKey(application: string, expiryMs: number, hash: string): string {
   return `${expiryPrefix(application)}${String(expiryMs).padStart(TIME_DIGITS, '0')} ${hash}`;
+}
+
+function bytesOfFailure({ code, rejection }: FailedOperation): number {
+  return pack([code, rejection?.code, rejection?.data]).byteLength + MESSAGE_BYTES;
 }
 
 function usesKey(result: unknown): boolean {

@@ -63,6 +63,16 @@ class Replica {
 }
 
 describe('an idempotency key in the log', () => {
+  it('counts the data of a rejection towards the limit', () => {
+    const replica = new Replica([
+      running(() => {
+        throw Object.assign(new Error('sold out'), { code: 'SOLD_OUT', data: 'x'.repeat(10_000) });
+      }),
+    ]);
+    const codes = ['first', 'second'].map((key) => replica.add(key, { bytesMax: 5000 }));
+    expect(codes).to.deep.equal(['SYNOD_OPERATION_FAILED', 'SYNOD_OVERLOADED']);
+  });
+
   it('makes a repeated operation return the first result, also after a restart', () => {
     const replica = new Replica();
     expect([replica.add('k'), replica.add('other'), replica.add('k')]).to.deep.equal([1, 2, 1]);

@@ -180,6 +180,24 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(await releases.drive(doubled)).to.equal(2);
     });
 
+    it('ends the wait for a switch as soon as the signal is aborted, and leaves the key unused', async () => {
+      await using releases = await Releases.start(protocol, '1');
+      const client = await releases.client();
+      const controller = new AbortController();
+      const double = (signal?: AbortSignal) =>
+        client.execute(accountOf('2 1'), ['double', 'keyed'], {
+          idempotencyKey: 'k',
+          ...(signal && { signal }),
+        });
+      await releases.credit();
+      const aborted = double(controller.signal).catch(({ code }) => code);
+      await releases.wait(1000);
+      controller.abort();
+      expect(await aborted).to.equal('SYNOD_GIVEN_UP');
+      await releases.roll('2 1', [0, 1, 2]);
+      expect([await releases.drive(double()), await releases.drive(double())]).to.deep.equal([2, 2]);
+    });
+
     it('adds an application with a version one node at a time', async () => {
       await using releases = await Releases.start(protocol, 'none');
       await releases.roll('1', [2]);
