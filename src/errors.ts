@@ -183,6 +183,16 @@ export class TransferFailedError extends SynodError {
   }
 }
 
+/** Every node that responds has data that differs from the majority's. */
+export class NoBackupSourceError extends SynodError {
+  constructor(reason: string) {
+    super(
+      'SYNOD_REPLICAS_DIFFER',
+      `no backup was written, because each node that responds differs from the majority. Start the other nodes. The cause: ${reason}`,
+    );
+  }
+}
+
 /**
  * An operation, such as a membership change or a leadership transfer, was abandoned before it completed. It
  * may still take effect.

@@ -235,6 +235,7 @@ export {
   DeferredBackupError,
   DependencyError,
   GivenUpError,
+  NoBackupSourceError,
   NodeDownError,
   NoFollowerError,
   NoLeaderError,

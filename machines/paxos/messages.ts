@@ -1,7 +1,7 @@
 import type { Address } from '../../actors/core/address.ts';
 import type { PersistedEvent } from '../../actors/core/effects.ts';
 import type { PeerDown } from '../../actors/core/program.ts';
-import type { ChangeReport } from '../replication/replica-digests.ts';
+import type { AgreementReport } from '../replication/agreement.ts';
 import type {
   ConfirmRead,
   Propose,
@@ -167,7 +167,7 @@ export type Progress = {
   readonly durable: Slot;
   /** The sender's floor. A follower that reaches the leader, but no majority, cannot compute it. */
   readonly floor: Slot;
-  readonly changes?: ChangeReport;
+  readonly changes?: AgreementReport;
 };
 export type AskProgress = { readonly type: 'askProgress' };
 /** Requests the decisions starting at `fromSlot`. */

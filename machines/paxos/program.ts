@@ -106,6 +106,7 @@ export const program: LoadProgram = async (world, options) => {
           random,
           extraRounds: () => (slackMs + timeouts.extensionMs) / settings.progressMs,
           isReplaying: () => state.isReplaying,
+          agreement: state.agreement,
           promised: records.ballot,
           applied: state.applied,
           floor: records.floor,

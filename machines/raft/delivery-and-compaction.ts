@@ -46,10 +46,8 @@ export const actions = {
     context.durableIndex = event.index;
     let index = log.base.index;
     let bytes = log.bytes;
-    while (
-      index < event.index &&
-      (index < context.unretainedIndex || exceedsRetention(context, index, bytes))
-    ) {
+    const unretainedIndex = Math.max(context.unretainedIndex, context.agreement?.unretainedSlot ?? 0);
+    while (index < event.index && (index < unretainedIndex || exceedsRetention(context, index, bytes))) {
       bytes -= bytesOf(log.entries[index - log.base.index]!.batch);
       index += 1;
     }

@@ -225,7 +225,7 @@ function mayBeCandidate(context: ServerContext): boolean {
     isVoter(configurationOf(log), member) ||
     (previous !== undefined && isVoter(previous.configuration, member));
   const canLead = deliveredIndex >= log.base.index && hasRoomInRing(log) && !isReplaying?.();
-  return isEligible && !hasResigned && canLead;
+  return isEligible && !hasResigned && canLead && context.agreement?.mayLead !== false;
 }
 
 function missingVoters({ log, member, votes }: ServerContext): Member[] {

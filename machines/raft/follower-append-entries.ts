@@ -1,7 +1,7 @@
 import { type Effect, persist, send, sendEarly } from '../../actors/core/effects.ts';
 import type { JournalWrite } from '../../actors/storage/journal.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
-import type { ChangeReport } from '../replication/replica-digests.ts';
+import type { AgreementReport } from '../replication/agreement.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { append, type Entry, lastIndex, termAt, truncate } from './log.ts';
 import type { Appended, HeartbeatReply, Mismatched, Outdated } from './messages.ts';
@@ -97,11 +97,11 @@ export const actions = {
  * Returns the replica's digest report if one is due. Reports are rate-limited, because reads cause many
  * heartbeat rounds.
  */
-function reportChanges(context: ServerContext): ChangeReport | undefined {
+function reportChanges(context: ServerContext): AgreementReport | undefined {
   const nowMs = context.clock.now();
   if (nowMs - context.changesReportedMs < CHANGE_REPORT_INTERVAL_MS) return undefined;
   context.changesReportedMs = nowMs;
-  return context.digests?.report;
+  return context.agreement?.report;
 }
 
 /**

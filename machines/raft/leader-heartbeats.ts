@@ -1,6 +1,5 @@
 import { type Effect, send, sendLazily } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
-import { warnOfDifferences } from '../replication/replica-digests.ts';
 import type { ReadConfirmed } from '../replication/replica-messages.ts';
 import { type Member, nodeOfMember } from './configuration.ts';
 import { configurationOf, termAt } from './log.ts';
@@ -44,7 +43,10 @@ export const actions = {
       progress.leaderCommit = event.leaderCommit;
       progress.round = event.round;
     }
-    return [...warnOfDifferences(context.digests, context.node, event), ...confirmReads(context)];
+    const { changes } = event;
+    if (changes !== undefined)
+      context.agreement?.hear(context.node, nodeOfMember(member), changes.index, changes);
+    return confirmReads(context);
   },
 
   resetActivity({ context }: OnlyContext): void {

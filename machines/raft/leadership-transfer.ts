@@ -1,6 +1,6 @@
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
-import { isVoter, latestOf, type Member } from './configuration.ts';
+import { isVoter, latestOf, type Member, nodeOfMember } from './configuration.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
 import type { TimeoutNow } from './messages.ts';
 import {
@@ -11,13 +11,17 @@ import {
   serverOf,
 } from './server-context.ts';
 
-/** Leadership transfer, on request, or when the leader resigns or is no longer a voter (thesis, section 3.10). */
+/** Leadership transfer, on request, or when the leader resigns, is no longer a voter, or its data differs (thesis, section 3.10). */
 export const actions = {
   beginTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
     context.request = event.request.number;
     context.transferTo = successorOf(context, event.to);
     context.transfer = 'underWay';
+  },
+
+  beginHandOver({ context }: OnlyContext): void {
+    context.transferTo = soundSuccessor(context);
   },
 
   refuseTransfer({ context, event }: Arguments): void {
@@ -74,6 +78,9 @@ export const guards = {
     const successor = successorOf(context, event.to);
     return successor !== undefined && isActive(context, successor);
   },
+  /** True if the local replica differs from the majority, and a voter whose replica does not can take over. */
+  mustHandOver: ({ context }: OnlyContext) =>
+    context.agreement?.isOutvoted === true && soundSuccessor(context) !== undefined,
   isLeaving: ({ context }: OnlyContext) => isLeaving(context),
 };
 
@@ -89,8 +96,18 @@ function successorOf(context: ServerContext, node: string | undefined): Member |
     : latestOf(configurationOf(context.log).voters, node);
 }
 
+function soundSuccessor(context: ServerContext): Member | undefined {
+  const { agreement, progress, log } = context;
+  const successor = mostUpToDateVoter(context);
+  if (successor === undefined || !isActive(context, successor)) return undefined;
+  // Commands are blocked during the transfer, so it must not wait for a snapshot.
+  if (progress.get(successor)!.matchIndex < log.base.index) return undefined;
+  return agreement?.successors.includes(nodeOfMember(successor)) ? successor : undefined;
+}
+
 /**
- * Returns the other voter with the highest matchIndex, preferring active voters to those that may be down.
+ * Returns the other voter with the highest matchIndex, preferring active voters to those that may be down. Omits the
+ * voters whose data differs from the majority's.
  */
 function mostUpToDateVoter(context: ServerContext): Member | undefined {
   const { log, member, progress } = context;
@@ -99,6 +116,6 @@ function mostUpToDateVoter(context: ServerContext): Member | undefined {
     return isActive(context, other) ? matchIndex + 1 : matchIndex - Number.MAX_SAFE_INTEGER;
   };
   return configurationOf(log)
-    .voters.filter((other) => other !== member)
+    .voters.filter((other) => other !== member && !context.agreement?.isPeerOutvoted(nodeOfMember(other)))
     .sort((a, b) => score(b) - score(a))[0];
 }

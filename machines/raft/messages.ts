@@ -1,7 +1,7 @@
 import type { Address } from '../../actors/core/address.ts';
 import type { PersistedEvent } from '../../actors/core/effects.ts';
 import type { PeerDown } from '../../actors/core/program.ts';
-import type { ChangeReport } from '../replication/replica-digests.ts';
+import type { AgreementReport } from '../replication/agreement.ts';
 import type { ConfirmRead, Propose, Resign } from '../replication/replica-messages.ts';
 import type { StatusRequest } from '../replication/sessions/client-messages.ts';
 import type { Member } from './configuration.ts';
@@ -107,7 +107,7 @@ export type HeartbeatReply = FromMember & {
   readonly commit: number;
   readonly leaderCommit: number;
   /** Digests of the recent changes made by the sender's replica. */
-  readonly changes?: ChangeReport;
+  readonly changes?: AgreementReport;
 };
 /**
  * Announces that entries up to `index` are committed. If the receiver still has the entry at `match`, its log
@@ -193,6 +193,17 @@ export type TransferLeadership = {
   readonly request: RequestId;
 };
 
+/**
+ * A replica's digests, for another replica. A replica requests them from all others while it knows of a difference. Until
+ * then, the leader compares the digests in heartbeat replies.
+ */
+export type Digests = {
+  readonly type: 'digests';
+  readonly applied: number;
+  readonly changes: AgreementReport | undefined;
+  readonly isRequest: boolean;
+};
+
 // Messages between the server and the replica of one node.
 
 /** Committed entries, starting at index `first`. */
@@ -250,7 +261,7 @@ export type ServerMessage =
   | StatusRequest;
 
 /** The Raft-specific messages that a replica receives. */
-export type RaftReplicaMessage = Committed | CaughtUp | SendSnapshot;
+export type RaftReplicaMessage = Committed | CaughtUp | SendSnapshot | Digests;
 
 /** A linearizable read that is waiting on the leader for a heartbeat round. */
 export interface WaitingRead {

@@ -79,7 +79,7 @@ export const program: LoadProgram = async (world, options) => {
   );
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
-    keepAlives: ['heartbeat', 'heartbeatReply', ...PROGRAM_KEEP_ALIVES],
+    keepAlives: ['heartbeat', 'heartbeatReply', 'digests', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'server',
     timeouts: new Timeouts({
       clock,
@@ -98,7 +98,7 @@ export const program: LoadProgram = async (world, options) => {
           clock,
           records,
           readEntry: (position) => readEntry(journal.settled ?? journal, position),
-          digests: state.digests,
+          agreement: state.agreement,
           removedNodes: () => members()?.removed ?? [],
           isReplaying: () => state.isReplaying,
           applied: state.applied,

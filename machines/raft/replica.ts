@@ -1,6 +1,7 @@
-import { addressOf, type Received } from '../../actors/core/address.ts';
+import { addressOf, nodeOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../actors/xstate/library.ts';
+import { judgeData } from '../replication/replica-agreement.ts';
 import * as clients from '../replication/replica-clients.ts';
 import {
   newReplicaContext,
@@ -16,8 +17,8 @@ import { installing } from '../replication/snapshots/replica-snapshots.ts';
 import * as writing from '../replication/write-behind.ts';
 import { writeBehind } from '../replication/write-behind.ts';
 import type { Statechart } from '../shared/statechart.ts';
-import type { Configuration } from './configuration.ts';
-import type { Durable, HandOver, Installed, RaftReplicaMessage } from './messages.ts';
+import { type Configuration, membersOf, nodeOfMember } from './configuration.ts';
+import type { Digests, Durable, HandOver, Installed, RaftReplicaMessage } from './messages.ts';
 import { type Anchor, anchorAfter, LOG_ENTRIES_MAX, toAnchor } from './records.ts';
 import type { RaftSettings } from './settings.ts';
 
@@ -68,6 +69,8 @@ export const replica: Statechart<
     noteInstalled,
     noteDurable,
     sendSnapshot,
+    compareData,
+    noteDigests,
     report,
     reportCatchingUp,
   },
@@ -75,7 +78,7 @@ export const replica: Statechart<
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     ...writing.delays,
     /** The interval at which forwarded requests and unconfirmed queries age toward expiry. */
-    ageingMs: ({ context }: OnlyContext) => (context.settings.retryMs * 2) / 3,
+    ageingMs: ({ context }: OnlyContext) => ageingMs(context.settings),
   },
 }).createMachine({
   id: 'replica',
@@ -142,7 +145,7 @@ export const replica: Statechart<
             ageingMs: {
               target: 'waiting',
               reenter: true,
-              actions: ['admitHeld', 'expireForwarded', 'expireUnconfirmed', 'warnOfDeferred'],
+              actions: ['compareData', 'admitHeld', 'expireForwarded', 'expireUnconfirmed', 'warnOfDeferred'],
             },
           },
         },
@@ -158,6 +161,7 @@ export const replica: Statechart<
     leadership: { actions: 'noteLeadership' },
     readConfirmed: { actions: 'confirm' },
     sendSnapshot: { actions: 'sendSnapshot' },
+    digests: { actions: 'noteDigests' },
     done: { actions: 'removeSender' },
   },
 });
@@ -207,6 +211,38 @@ function noteDurable({ context }: OnlyContext): Effect {
 function sendSnapshot({ context, event }: Arguments): Effect[] {
   assertEvent(event, 'sendSnapshot');
   return snapshots.offerSnapshot(context, addressOf(event.to, 'replica'), event.applied);
+}
+
+/** Judges the replica's data, and exchanges digests with all members while any of them differs. */
+function compareData({ context }: OnlyContext): Effect[] {
+  const { node, settings, state, anchor } = context;
+  const { voters, nextVoters } = anchor.configuration;
+  const members = [...new Set(membersOf(anchor.configuration).map(nodeOfMember))];
+  const effects = judgeData(context, {
+    members,
+    voterSets: [voters, nextVoters].filter((set) => set.length > 0).map((set) => set.map(nodeOfMember)),
+    roundMs: ageingMs(settings),
+    electionTimeoutMs: settings.electionTimeoutMs,
+  });
+  if (state.agreement.isUnanimous) return effects;
+  const request = digestsOf(context, true);
+  const others = members.filter((member) => member !== node);
+  return [...effects, ...others.map((other) => send(addressOf(other, 'replica'), request))];
+}
+
+function noteDigests({ context, event }: Arguments): Effect | undefined {
+  assertEvent(event, 'digests');
+  const { agreement } = context.state;
+  agreement.hear(context.node, nodeOf(event.from), event.applied, event.changes);
+  return event.isRequest && agreement.isUnanimous ? send(event.from, digestsOf(context, false)) : undefined;
+}
+
+function digestsOf({ state }: RaftReplicaContext, isRequest: boolean): Digests {
+  return { type: 'digests', applied: state.applied, changes: state.agreement.report, isRequest };
+}
+
+function ageingMs({ retryMs }: RaftSettings): number {
+  return (retryMs * 2) / 3;
 }
 
 function report({ context, event }: Arguments): Effect {

@@ -1,7 +1,7 @@
 import { type Address, addressOf, type Message, nodeOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send, sendEarly } from '../../actors/core/effects.ts';
 import type { Clock, Random } from '../../actors/core/world.ts';
-import type { ReplicaDigests } from '../replication/replica-digests.ts';
+import type { Agreement } from '../replication/agreement.ts';
 import { nothingPending, type Pending } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
 import { type Member, membersOf, nodeOfMember, type Target } from './configuration.ts';
@@ -22,8 +22,8 @@ export interface ServerInput {
   readonly records: ServerRecords;
   /** Reads unloaded entries from the journal. If absent, the whole log stays in memory. */
   readonly readEntry?: ReadEntry;
-  /** Digests of the changes made by the local replica. */
-  readonly digests?: ReplicaDigests;
+  /** Compares the local replica's data with that of the others. */
+  readonly agreement?: Agreement;
   /** Returns the removed nodes, according to the entries that the local replica has applied. */
   readonly removedNodes?: () => readonly string[];
   /** Returns whether the local replica is replaying deferred operations, during which it could serve no client. */
@@ -54,7 +54,7 @@ export interface ServerContext {
   readonly removedNodes: ServerInput['removedNodes'];
   readonly isReplaying: ServerInput['isReplaying'];
   readonly readEntry: ReadEntry | undefined;
-  readonly digests: ReplicaDigests | undefined;
+  readonly agreement: Agreement | undefined;
   /** This server's id in configurations. */
   member: Member;
   /** True until the leader has made the node a new member. */
@@ -175,7 +175,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     repairs,
     unretainedIndex: input.unretainedIndex ?? 0,
     readEntry: input.readEntry,
-    digests: input.digests,
+    agreement: input.agreement,
     removedNodes: input.removedNodes,
     isReplaying: input.isReplaying,
     member: member ?? node,

@@ -231,6 +231,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
           initial: 'no',
           states: {
             no: {
+              always: { guard: 'mustHandOver', target: 'toSuccessor', actions: 'beginHandOver' },
               on: {
                 transferLeadership: [
                   { guard: 'isRepeatedRequest' },

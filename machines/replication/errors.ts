@@ -35,23 +35,45 @@ export class AbsentApplicationError extends SynodError {
   }
 }
 
+export const REPLICAS_DIFFER = 'SYNOD_REPLICAS_DIFFER';
+const HOW_TO_REBUILD = '(docs/errors.md#rebuild-a-node-whose-data-differs)';
+
+export type DifferingNode = readonly [node: string, version: string | undefined];
+
 /** Two replicas applied the same operations but ended up with different data. */
 export class ReplicasDifferError extends SynodError {
+  /** @param outvoted The node that differs from the majority, or undefined if no majority agrees. */
   constructor(
     application: string,
-    [node, version]: readonly [node: string, version: string | undefined],
-    [other, otherVersion]: readonly [node: string, version: string | undefined],
+    [node, version]: DifferingNode,
+    [other, otherVersion]: DifferingNode,
     index: number,
+    outvoted: string | undefined,
   ) {
     const why =
       version === otherVersion
         ? `Its \`apply\`${version === undefined ? '' : ` (version ${version})`} uses a clock, random numbers or other outside ` +
           'state, or the nodes have loaded different versions of it'
         : `The nodes run versions ${version ?? 'none'} and ${otherVersion ?? 'none'} of it`;
+    const consequence =
+      outvoted === undefined
+        ? "No majority agrees, so the application's calls are rejected. Fix the cause, then rebuild nodes until a majority agrees"
+        : `Node ${outvoted} differs from the majority, so it does not serve. Fix the cause, then rebuild it from the other nodes`;
     super(
-      'SYNOD_REPLICAS_DIFFER',
+      REPLICAS_DIFFER,
       `application "${application}" has different data on node ${node} and node ${other} at log position ${index}. ` +
-        `${why}. Fix the cause, then rebuild the diverged node from the other nodes (docs/errors.md)`,
+        `${why}. ${consequence} ${HOW_TO_REBUILD}`,
+    );
+  }
+}
+
+/** The leader has rejected an operation, because no majority backs the leader's data. */
+export class DisputedOperationError extends SynodError {
+  constructor(application: string) {
+    super(
+      REPLICAS_DIFFER,
+      `the operation had no effect, because the replicas of application "${application}" differ, and no majority agrees ` +
+        `with the leader. Fix the cause, then rebuild the nodes that differ ${HOW_TO_REBUILD}`,
     );
   }
 }

@@ -3,9 +3,15 @@ import { type Effect, send } from '../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../actors/core/node.ts';
 import { sizeMark } from '../shared/limits.ts';
 import { splitResults } from '../shared/refusal.ts';
+import {
+  differenceStatusOf,
+  screenChunk,
+  screenedAnswersTo,
+  screenedUpdateOf,
+  screenOutcome,
+} from './differing-calls.ts';
 import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from './replica-context.ts';
 import type { ConfirmRead, Leadership, Propose } from './replica-messages.ts';
-import type { ReplicatedState } from './replicated-state.ts';
 import type { Batch } from './sessions/batch.ts';
 import type {
   Answers,
@@ -16,7 +22,7 @@ import type {
   Request,
   StatusRequest,
 } from './sessions/client-messages.ts';
-import { answerIfNewer, answersTo, type WaitingQuery, type Watcher } from './sessions/queries.ts';
+import type { WaitingQuery, Watcher } from './sessions/queries.ts';
 import { isThrottled, roundBytes } from './throttle.ts';
 
 /** Maximum number of clients waiting for replies. Beyond it, the least recently active client is dropped. */
@@ -94,7 +100,7 @@ export const actions = {
   answerOrConfirm({ context, event }: ReplicaArguments): Effect[] {
     assertReplicaEvent(event, 'query');
     const query: WaitingQuery = { client: event.from, id: event.id, queries: event.queries };
-    if (!event.linearizable) return answer(query, context.state);
+    if (!event.linearizable) return answer(query, context);
     if (hasTooManyQueries(context)) return [reject(event.from)];
     return confirmFirst(context, query);
   },
@@ -102,7 +108,7 @@ export const actions = {
   answerHeld({ context }: Pick<ReplicaArguments, 'context'>): Effect[] {
     const held = context.heldQueries;
     context.heldQueries = [];
-    return held.flatMap((query) => answer(query, context.state));
+    return held.flatMap((query) => answer(query, context));
   },
 
   confirm({ context, event }: ReplicaArguments): Effect[] {
@@ -126,7 +132,7 @@ export const actions = {
     assertReplicaEvent(event, 'follow');
     const { id, application, query, newerThan } = event;
     const watcher: Watcher = { client: event.from, id, application, query, newerThan };
-    const update = answerIfNewer(watcher, context.state);
+    const update = screenedUpdateOf(watcher, context);
     if (update !== undefined) return [send<Followed>(event.from, update)];
     // Ignore a duplicate request.
     if (context.watchers.some((other) => other.client === event.from && other.id === id)) return [];
@@ -139,7 +145,10 @@ export const actions = {
 /** Applies the next log slot, and replies to the clients of its commands. */
 export function applyNext(context: ReplicaContext, batch: Batch, anchor?: unknown): Effect[] {
   const { state } = context;
-  return state.apply(state.applied + 1, batch, anchor).flatMap((outcome) => replyTo(context, outcome));
+  return state.apply(state.applied + 1, batch, anchor).flatMap((applied, position) => {
+    const outcome = screenOutcome(context, batch[position]!, applied);
+    return outcome === undefined ? [] : replyTo(context, outcome);
+  });
 }
 
 /** Answers the queries and watchers that were waiting for a slot to be applied. */
@@ -158,7 +167,6 @@ export function report(
   isCatchingUp: boolean,
 ): Effect {
   const { leader, state } = context;
-  const { differences } = state.digests;
   const { deferred, hasUnsavedReplay: isReplaying } = state;
   return send<ReplicaStatus>(event.from, {
     type: 'replicaStatus',
@@ -170,7 +178,7 @@ export function report(
     ...(isCatchingUp && { isCatchingUp }),
     ...(isReplaying && { isReplaying }),
     ...(deferred.length > 0 && { deferred }),
-    ...(differences.length > 0 && { differences }),
+    ...differenceStatusOf(context),
   });
 }
 
@@ -207,12 +215,14 @@ function forward(context: ReplicaContext, request: Request): Effect {
     return send<Request>(addressOf(leader!, 'replica'), request);
   }
   const client = request.client!;
+  const chunk = screenChunk(context, context.state.known.rejectOthers(request.chunk));
+  if (chunk === undefined) return reject(client);
   clients.delete(request.key);
   clients.set(request.key, client);
   if (clients.size > CLIENTS_MAX) for (const key of clients.keys()) if (clients.delete(key)) break;
   return send<Propose>(addressOf(node, context.leaderRole), {
     type: 'propose',
-    chunk: context.state.known.rejectOthers(request.chunk),
+    chunk,
     client,
   });
 }
@@ -269,18 +279,20 @@ function answerApplied(context: ReplicaContext): Effect[] {
   const { confirmed, state } = context;
   if (confirmed.length === 0 || state.isReplaying) return [];
   context.confirmed = confirmed.filter(({ index }) => index > state.applied);
-  return confirmed.filter(({ index }) => index <= state.applied).flatMap(({ query }) => answer(query, state));
+  return confirmed
+    .filter(({ index }) => index <= state.applied)
+    .flatMap(({ query }) => answer(query, context));
 }
 
-function answer(query: WaitingQuery, state: ReplicatedState): Effect[] {
-  return answersTo(query, state).map((answers) => send<Answers>(query.client, answers));
+function answer(query: WaitingQuery, context: ReplicaContext): Effect[] {
+  return screenedAnswersTo(query, context).map((answers) => send<Answers>(query.client, answers));
 }
 
 function answerWatchers(context: ReplicaContext): Effect[] {
   if (context.watchers.length === 0) return [];
   const effects: Effect[] = [];
   context.watchers = context.watchers.filter((watcher) => {
-    const update = answerIfNewer(watcher, context.state);
+    const update = screenedUpdateOf(watcher, context);
     if (update !== undefined) effects.push(send<Followed>(watcher.client, update));
     return update === undefined;
   });

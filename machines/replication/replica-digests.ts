@@ -1,8 +1,5 @@
-import { type Address, nodeOf } from '../../actors/core/address.ts';
-import { type Effect, warn } from '../../actors/core/effects.ts';
 import type { Application } from './application/application.ts';
 import { ChangeDigest, SLOTS_KEPT } from './change-digest.ts';
-import { ReplicasDifferError } from './errors.ts';
 import type { DigestTotals } from './state-records.ts';
 
 /** The digests of a replica, for another replica to compare with its own. */
@@ -14,28 +11,35 @@ export interface ChangeReport {
   readonly totals: readonly (readonly [application: string, version: string | undefined, total: number])[];
 }
 
-/** A divergence: two replicas applied the same operations but ended up with different data. */
-export interface Difference {
+/** The outcome of comparing the totals of one application on two replicas. */
+export interface Comparison {
   readonly application: string;
-  readonly nodes: readonly [string, string];
-  /** The log position at which the divergence was detected. */
-  readonly index: number;
+  /** The application's version on the other replica. */
+  readonly version: string | undefined;
+  /** The comparison covers the slots after this index. */
+  readonly from: number;
+  readonly isEqual: boolean;
+}
+
+/** The local total minus the total of a replica that has written the same in all slots after `from`. */
+interface Baseline {
+  readonly offset: number;
+  readonly from: number;
 }
 
 /**
  * Detects applications that are non-deterministic, or whose version differs between nodes. Replicas compare
  * running totals, which are stored with the state and included in snapshots, so a lost report or a restart
- * only delays the warning.
+ * only delays the detection. `agreement.ts` draws the consequences.
  */
 export class ReplicaDigests {
   readonly #applications: readonly Application[];
   readonly #isReplaying: () => boolean;
   readonly #digests = new Map<string, ChangeDigest>();
-  readonly #differences: Difference[] = [];
   /** The stored totals of applications that this replica does not have. */
   #otherTotals: DigestTotals['totals'] = [];
   /** The baseline difference to each replica whose totals start at a slot other than {@link #since}. */
-  readonly #offsets = new Map<string, number>();
+  readonly #offsets = new Map<string, Baseline>();
   /** The totals cover the slots after this one. */
   #since = 0;
   /** The slot at which the state was loaded; totals of earlier slots are unknown. */
@@ -86,54 +90,38 @@ export class ReplicaDigests {
     return { index, since: this.#since, totals };
   }
 
-  /** The divergences detected since this replica started. */
-  get differences(): readonly Difference[] {
-    return this.#differences;
+  /** Returns whether a report cannot be compared yet, because this replica has to apply more operations first. */
+  isAhead({ index }: ChangeReport): boolean {
+    return index > this.#applied || this.#isReplaying();
   }
 
   /**
-   * Compares another node's report with the local totals. Returns an error for each diverged application,
-   * once per application and node.
+   * Compares another node's report with the local totals, for each application that both nodes have. Returns undefined if
+   * the local totals of the report's slot are unknown.
    */
-  compare(node: string, other: string, { index, since, totals }: ChangeReport): ReplicasDifferError[] {
-    if (!this.#isKept(index) || this.#isReplaying()) return [];
-    return totals.flatMap(([application, otherVersion, total]) => {
+  compare(other: string, { index, since, totals }: ChangeReport): Comparison[] | undefined {
+    if (!this.#isKept(index) || this.#isReplaying()) return undefined;
+    return totals.flatMap(([application, version, total]) => {
       const digest = this.#digests.get(application);
       if (digest === undefined) return [];
-      const offset = (digest.totalAt(index) - total) >>> 0;
-      if (offset === this.#expectedOffset(other, application, since, offset)) return [];
-      if (this.#differences.some((known) => known.application === application && known.nodes[1] === other))
-        return [];
-      this.#differences.push({ application, nodes: [node, other], index });
-      const version = this.#applications.find(({ name }) => name === application)?.version;
-      return [new ReplicasDifferError(application, [node, version], [other, otherVersion], index)];
+      const seen = { offset: (digest.totalAt(index) - total) >>> 0, from: index };
+      const { offset, from } = this.#baselineOf(other, application, since, seen);
+      return { application, version, from, isEqual: seen.offset === offset };
     });
   }
 
   /**
-   * Returns the expected difference between the local total and that of an identical replica whose totals
-   * start at `since`. Replicas that were upgraded at different slots have such an offset. If it cannot be
-   * computed, the first observed offset is used.
+   * Returns the baseline of a replica whose totals start at `since`. Replicas that were upgraded at different slots have an
+   * offset. If it cannot be computed, the first observed offset is used.
    */
-  #expectedOffset(other: string, application: string, since: number, seen: number): number {
-    if (since === this.#since) return 0;
-    const key = `${other} ${application} ${since}`;
-    if (!this.#offsets.has(key))
-      this.#offsets.set(key, this.#isKept(since) ? this.of(application).totalAt(since) : seen);
-    return this.#offsets.get(key)!;
+  #baselineOf(other: string, application: string, since: number, seen: Baseline): Baseline {
+    if (since === this.#since) return { offset: 0, from: since };
+    return this.#offsets.getOrInsertComputed(`${other} ${application} ${since}`, () =>
+      this.#isKept(since) ? { offset: this.of(application).totalAt(since), from: since } : seen,
+    );
   }
 
   #isKept(slot: number): boolean {
     return slot >= this.#loaded && slot <= this.#applied && slot > this.#applied - SLOTS_KEPT;
   }
-}
-
-/** Returns a warning for each application that has diverged on the node that sent the report. */
-export function warnOfDifferences(
-  digests: ReplicaDigests | undefined,
-  node: string,
-  { from, changes }: { readonly from: Address; readonly changes?: ChangeReport },
-): Effect[] {
-  if (changes === undefined || digests === undefined) return [];
-  return digests.compare(node, nodeOf(from), changes).map(warn);
 }

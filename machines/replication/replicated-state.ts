@@ -4,6 +4,7 @@ import { unpack } from '../../actors/encoding/codec.ts';
 import { estimateBytes } from '../../actors/encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../../actors/storage/journal.ts';
 import { listResults } from '../shared/refusal.ts';
+import { Agreement } from './agreement.ts';
 import type { Application, ReadableState } from './application/application.ts';
 import { Applications } from './application/applications.ts';
 import type { DirectAccess } from './application/direct-access.ts';
@@ -42,6 +43,8 @@ const SLOT_RESULT_BYTES_MAX = 256 * 1024 * 1024;
  * The caller must write the transactions in the order in which they are returned.
  */
 export class ReplicatedState {
+  /** Whether this replica's data agrees with that of the others. It is local to the node, and not replicated. */
+  readonly agreement: Agreement;
   readonly #journal: Journal;
   readonly #applications: Applications;
   /** The applications that have a program, and may therefore raise the format of this node's data. */
@@ -85,6 +88,7 @@ export class ReplicatedState {
     this.#raiseFormat = raiseFormat;
     this.#journal = journal;
     this.#applications = new Applications(journal, applications, discardDeferredUntil);
+    this.agreement = new Agreement(applications, this.digests);
     this.#load();
   }
 
@@ -236,6 +240,7 @@ export class ReplicatedState {
     const generation = this.#generation;
     const writes: JournalWrite[] = [...this.#outdated].flatMap(clearGeneration);
     this.#outdated.clear();
+    writes.push(...this.agreement.takeUnsaved());
     for (const [session, value] of this.#sessions.takeDirty()) {
       writes.push({ key: sessionKey(generation, session), value });
     }
@@ -268,6 +273,7 @@ export class ReplicatedState {
 
   /** Whether there are changes that are not part of a transaction yet. */
   get isDirty(): boolean {
+    if (this.agreement.isUnsaved) return true;
     return this.#applied > this.#taken() || this.#outdated.size > 0 || this.#hasReplayed;
   }
 
@@ -343,7 +349,7 @@ export class ReplicatedState {
     const install = this.#currentInstall();
     if (install.index <= this.#applied)
       throw new Error('cannot switch to a snapshot that the applied index has already reached');
-    const writes = install.finish();
+    const writes = [...this.agreement.resetWrites, ...install.finish()];
     this.#switching = true;
     // Drop the transaction being encoded. The snapshot includes its changes.
     if (this.isTaking) this.#flushing.pop();
@@ -465,6 +471,7 @@ export class ReplicatedState {
     this.#untakenBytes = 0;
     this.#hasReplayed = false;
     this.#applications.load(header);
+    this.agreement.load(this.#journal, header.applied);
     this.#sessions = SessionTable.restore(
       { nextSession: header.nextSession, uses: header.sessionUses },
       this.#storedSessions(),

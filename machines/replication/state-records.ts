@@ -6,6 +6,7 @@ import { isNonNegativeInteger } from '../shared/integers.ts';
  * The keys of a replicated state's records:
  *
  *   state                                   the header (StateHeader)
+ *   agreement                               why this node does not serve an application (`verdicts.ts`)
  *   arriving                                the index of the last snapshot that began to arrive (`make-room.ts`)
  *   session | generation | session          a client session
  *   data | generation | application | key   an application record

@@ -120,6 +120,8 @@ export const guards = {
   isVeryDirty: ({ context }: OnlyContext) =>
     context.state.dirtyBytes > context.settings.writeBehindBytes ||
     isLogFilling(context) ||
+    // A node that restarts must know that its data differs.
+    context.state.agreement.isUnsaved ||
     // The start of the node waits for this write.
     context.state.hasUntakenReplay,
 };

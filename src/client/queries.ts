@@ -92,9 +92,13 @@ export class Queries implements GatewayUser {
 
   receive(message: Message, node: string): void {
     if (message.type !== 'answers') return;
-    const { id, askAgain } = message as Answers;
+    const { id, askAgain, askElsewhere } = message as Answers;
     const batch = this.#batches.get(id);
     if (batch === undefined) return;
+    if (askElsewhere === true && batch.node === undefined) {
+      this.#askElsewhere(id, batch, node);
+      return;
+    }
     const { linearizable, groups } = batch;
     if (linearizable) this.#gateway.noteServed(node);
     settle(batch, message as Answers);
@@ -125,6 +129,13 @@ export class Queries implements GatewayUser {
   close(): void {
     const batched = [...this.#batches.values()].flatMap(({ groups }) => groups);
     for (const calls of [...batched, ...this.#waiting]) calls.rejectRest(() => new ClosedError('a query'));
+  }
+
+  /** If the gateway keeps its target for now, the batch is resent like one without a response. */
+  #askElsewhere(id: number, batch: Batch, node: string): void {
+    if (batch.sentTo !== node) return;
+    this.#gateway.noteSilent(node, this.#gateway.clock.now());
+    if (this.#gateway.target !== node) this.#post(id, batch);
   }
 
   /** An unknown node is reported only after the timeout, because this client may not yet know of a new node. */

@@ -13,7 +13,7 @@ export interface NodeStatus {
   /** Whether the node is the leader. If several nodes claim to lead, only the one with the highest term counts. */
   readonly leads: boolean;
   /**
-   * Whether the node knows a leader, can vote and has caught up, as `/health` reports it. In a rolling
+   * Whether the node knows a leader, can vote, has caught up and does not differ from the majority, as `/health` reports it. In a rolling
    * replacement, wait for this before you stop the next node.
    */
   readonly ready: boolean;
@@ -34,6 +34,8 @@ export interface NodeStatus {
    * an application that it lacks. Absent if there are none.
    */
   readonly deferred?: Readonly<Record<string, number>>;
+  /** The applications in which the node's data differs from the majority's, so that it does not serve. Absent if there are none. */
+  readonly differsIn?: readonly string[];
 }
 
 /** A membership change or leadership transfer that is in progress. */
@@ -63,7 +65,7 @@ export interface ClusterStatus {
   readonly nodes: readonly NodeStatus[];
   /** The links that are cut, as pairs of nodes. */
   readonly cut: readonly (readonly [number, number])[];
-  /** The divergences that nodes have detected since they last started. */
+  /** The nodes whose data differs from the leader's. Each pair names the leader first. */
   readonly differences: readonly DifferenceStatus[];
   /** The membership changes and leadership transfers that calls on this object are waiting for, in call order. */
   readonly changes: readonly ChangeStatus[];
@@ -133,6 +135,7 @@ export function isSettled(reports: readonly NodeReport[], side: readonly string[
 export function whyNotReady({ replica, leader }: NodeReport): string | undefined {
   if (leader.isRejoining)
     return 'the node has lost its data, and cannot vote until the other nodes have repaired it';
+  if (replica.outvoted !== undefined) return replica.outvoted.reason;
   if (replica.isReplaying) return 'the node is applying its deferred operations';
   if (replica.leader === undefined) return NO_LEADER;
   if (!leader.hasVote) return 'the node is not a voter';
@@ -155,19 +158,24 @@ export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topolog
       // The leader lists the node under its name, although that voter no longer exists.
       member: member === 'voter' && report?.leader.isRejoining ? 'learner' : member,
       ...(report?.replica.deferred && { deferred: Object.fromEntries(report.replica.deferred) }),
+      ...(report?.replica.outvoted && { differsIn: report.replica.outvoted.applications }),
     };
   });
 }
 
 /**
  * Returns the nodes in the order in which a backup tries them. Nodes with deferred operations come last, because only a
- * cluster could restore their backup. Otherwise the leader comes last, because it is the busiest node.
+ * cluster could restore their backup. Otherwise the leader comes last, because it is the busiest node. Omits the
+ * nodes that differ from the majority, unless all voters do.
  */
 export function backupSourcesOf(reports: readonly NodeReport[]): string[] {
   const leader = leaderOf(reports);
   const rankOf = (report: NodeReport): number =>
     (report.replica.deferred ? 2 : 0) + (report === leader ? 1 : 0);
-  return [...reports].sort((a, b) => rankOf(a) - rankOf(b)).map(({ node }) => node);
+  return reports
+    .filter(({ replica }) => replica.outvoted?.isSource !== false)
+    .sort((a, b) => rankOf(a) - rankOf(b))
+    .map(({ node }) => node);
 }
 
 /** Collects the divergences that the replicas have reported. */

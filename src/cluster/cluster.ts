@@ -18,7 +18,13 @@ import type { TransferLeadership } from '../../machines/raft/messages.ts';
 import type { Members } from '../../machines/replication/sessions/client-messages.ts';
 import { Client } from '../client/client.ts';
 import { CLIENT_OPTIONS, type ClientOptions, TIMEOUT_MS } from '../client/client-options.ts';
-import { GivenUpError, NoQuorumError, TimeoutError, UnsupportedError } from '../errors.ts';
+import {
+  GivenUpError,
+  NoBackupSourceError,
+  NoQuorumError,
+  TimeoutError,
+  UnsupportedError,
+} from '../errors.ts';
 import { type BackupLimits, backUp } from './backup/back-up.ts';
 import type { BackupDescription } from './backup/backup-file.ts';
 import { checkTarget } from './backup/backup-target.ts';
@@ -120,6 +126,7 @@ export class Cluster extends NodeGroup {
     this.#membership = new Membership({
       clock: host.clock,
       leadership: () => this.#leadership(),
+      whyOutvoted: (name) => this.#lastReports.find(({ node }) => node === name)?.replica.outvoted?.reason,
       isUp: (node) => this.topology.isUp(node),
       areRemote: this.#nodes.areRemote,
       unanswered: (change, timeoutMs) => {
@@ -324,7 +331,10 @@ export class Cluster extends NodeGroup {
       const time = new Date(timeMs()).toISOString();
       // Opening a session requires a majority, and ensures that the log has a position to back up.
       await using _ = await this.client(timeoutMs === undefined ? {} : { timeoutMs });
-      const nodes = backupSourcesOf(await this.#observe(this.host.nodes));
+      const reports = await this.#observe(this.host.nodes);
+      const nodes = backupSourcesOf(reports);
+      const outvoted = reports[0]?.replica.outvoted;
+      if (nodes.length === 0 && outvoted !== undefined) throw new NoBackupSourceError(outvoted.reason);
       const backup = await backUp(file, this.gateway, nodes, {
         protocol: this.protocol,
         time,

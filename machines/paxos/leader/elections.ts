@@ -4,6 +4,7 @@ import type { DoneEvent } from '../../../actors/core/effects.ts';
 import { type Effect, send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
 import type { PeerDown } from '../../../actors/core/program.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
+import type { Agreement } from '../../replication/agreement.ts';
 import type { Leadership } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import {
@@ -59,6 +60,8 @@ export interface ElectionContext {
   hasResigned: boolean;
   /** Returns whether the local replica is replaying deferred operations, during which it could serve no client. */
   readonly isReplaying?: (() => boolean) | undefined;
+  /** Says whether the local replica's data differs from the majority's. */
+  readonly agreement?: Pick<Agreement, 'mayLead' | 'mustStepDown'> | undefined;
   readonly self: Address;
   /** The last ballot that this leader used. */
   ballot: Ballot;
@@ -108,8 +111,11 @@ type OnlyContext = Pick<Arguments, 'context'>;
 export const guards = {
   isFirstLeader: ({ context }: OnlyContext) => context.isFirstLeader,
   mayBeCandidate: ({ context }: OnlyContext) =>
-    !context.hasLostJournal && !context.hasResigned && !context.isReplaying?.(),
-  hasResigned: ({ context }: OnlyContext) => context.hasResigned,
+    !context.hasLostJournal &&
+    !context.hasResigned &&
+    !context.isReplaying?.() &&
+    context.agreement?.mayLead !== false,
+  mustStepDown: ({ context }: OnlyContext) => context.hasResigned || context.agreement?.mustStepDown === true,
   isNew: ({ context }: OnlyContext) =>
     !context.hasLostJournal && compareBallots(context.highestSeen, LOWEST_BALLOT) === 0,
   isCurrentLeader: ({ context, event }: Arguments) =>

@@ -5,7 +5,7 @@ import type { PaxosSettings } from '../settings.ts';
 import { type ElectionContext, type LeaderEvent, newElectionContext } from './elections.ts';
 import { type Proposals, proposalsAfter } from './proposals.ts';
 
-export interface LeaderInput extends Pick<ElectionContext, 'extraRounds' | 'isReplaying'> {
+export interface LeaderInput extends Pick<ElectionContext, 'extraRounds' | 'isReplaying' | 'agreement'> {
   readonly node: string;
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;
@@ -65,6 +65,7 @@ export function newLeaderContext(input: LeaderInput): LeaderContext {
     random: input.random,
     extraRounds: input.extraRounds,
     isReplaying: input.isReplaying,
+    agreement: input.agreement,
     self: addressOf(input.node, 'leader'),
     applied: input.applied,
     hasLostJournal: input.hasLostJournal,

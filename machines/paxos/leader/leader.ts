@@ -65,7 +65,7 @@ export const leader: Statechart<LeaderContext, LeaderEvent, LeaderInput> = setup
       type: 'parallel',
       entry: ['announceSelf', 'openSlots'],
       exit: 'abandon',
-      always: { guard: 'hasResigned', target: 'preempted.suspecting', actions: 'announceResignation' },
+      always: { guard: 'mustStepDown', target: 'preempted.suspecting', actions: 'announceResignation' },
       states: {
         heartbeats: sendingHeartbeats,
         reading: {

@@ -1,7 +1,7 @@
 import { type Address, addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import { warnOfDifferences } from '../../replication/replica-digests.ts';
+import { judgeData } from '../../replication/replica-agreement.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import { offerSnapshot } from '../../replication/snapshots/replica-snapshots.ts';
@@ -33,16 +33,19 @@ export const actions = {
     return send<Progress>(event.from, progressOf(context));
   },
 
-  noteProgress({ context, event }: Arguments): Effect[] {
+  noteProgress({ context, event }: Arguments): void {
     assertEvent(event, 'progress');
     const { applied, durable, floor } = event;
     context.peers.set(nodeOf(event.from), { applied, durable, floor });
     context.peersSinceStart.add(nodeOf(event.from));
     context.peersSinceReport.add(nodeOf(event.from));
-    // Only the leader's replica compares digests, so that each difference is reported once.
-    return context.leader === context.node
-      ? warnOfDifferences(context.state.digests, context.node, event)
-      : [];
+    context.state.agreement.hear(context.node, nodeOf(event.from), applied, event.changes);
+  },
+
+  judgeData({ context }: OnlyContext): Effect[] {
+    const { nodes, settings } = context;
+    const { progressMs: roundMs, electionTimeoutMs } = settings;
+    return judgeData(context, { members: nodes, voterSets: [nodes], roundMs, electionTimeoutMs });
   },
 
   /** Sends this replica's progress to the other replicas and to the local leader and acceptor. */
@@ -121,7 +124,8 @@ export const actions = {
   sendDecisions({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'catchUp');
     const { state, log, settings } = context;
-    if (event.fromSlot <= Math.min(context.unretainedSlot, state.durable))
+    const unretainedSlot = Math.max(context.unretainedSlot, state.agreement.unretainedSlot);
+    if (event.fromSlot <= Math.min(unretainedSlot, state.durable))
       return offerSnapshot(context, event.from, event.fromSlot - 1);
     const batches = decisionsFrom(
       log,
@@ -178,7 +182,7 @@ function reportNeeded(context: PaxosReplicaContext, fromSlot: number): Effect[] 
 }
 
 function progressOf({ state, floor }: PaxosReplicaContext): Progress {
-  const changes = state.digests.report;
+  const changes = state.agreement.report;
   return {
     type: 'progress',
     applied: state.applied,

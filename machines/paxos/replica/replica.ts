@@ -169,6 +169,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
               target: 'waiting',
               reenter: true,
               actions: [
+                'judgeData',
                 'reportProgress',
                 'collect',
                 'askDecidedAtStart',

@@ -3,9 +3,9 @@ import { unpack } from '../../../actors/encoding/codec.ts';
 import { detachBinaries } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
-import { FailedOperation, failureOf, type Refusal, tooLargeResult } from '../../shared/refusal.ts';
+import { FailedOperation, failureOf, type Refusal, textOf, tooLargeResult } from '../../shared/refusal.ts';
 import type { ChangeDigest } from '../change-digest.ts';
-import { UnknownApplicationError } from '../errors.ts';
+import { DisputedOperationError, UnknownApplicationError } from '../errors.ts';
 import { ReplicaDigests } from '../replica-digests.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
@@ -14,7 +14,7 @@ import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
 import { DeferredOperations } from './deferred-operations.ts';
 import { DirectAccess } from './direct-access.ts';
-import { APPLICATION_NAME, KnownApplications } from './known-applications.ts';
+import { APPLICATION_NAME, DISPUTED, KnownApplications } from './known-applications.ts';
 
 const UNKNOWN: Refusal = { refused: 'SYNOD_UNKNOWN_APPLICATION' };
 
@@ -226,7 +226,11 @@ export class Applications {
     return this.#deferred.store === undefined ? stores : [...stores, this.#deferred.store];
   }
 
-  #defer(slot: number, name: string, operation: unknown): Refusal {
+  #defer(slot: number, name: string, operation: unknown): Refusal | FailedOperation {
+    if (name === DISPUTED) {
+      const { code, message } = new DisputedOperationError(textOf(operation));
+      return new FailedOperation(code, message);
+    }
     // The leader gives an operation an invalid name to reject it.
     if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
     this.#deferred.add(name, slot, operation);

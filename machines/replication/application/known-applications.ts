@@ -1,7 +1,6 @@
 import { pack } from '../../../actors/encoding/codec.ts';
-import { BadChunkError } from '../errors.ts';
 import {
-  decodeChunk,
+  decodeIfOperations,
   encodeChunk,
   isOnlyFor,
   type NamedOperation,
@@ -22,6 +21,9 @@ export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
  * this name, so the replicas of every release reject it.
  */
 const REJECTED: NamedOperation = ['', null];
+
+/** Like {@link REJECTED}, for an application whose replicas differ. The operation is that application's name. */
+export const DISPUTED = ':disputed';
 
 /** The names of the applications that a node has. Finds the operations for other applications in encoded chunks. */
 export class KnownApplications {
@@ -48,18 +50,12 @@ export class KnownApplications {
   /** Returns whether the chunk has an operation for another application, which {@link rejectOthers} has not replaced. */
   hasOthers(bytes: Uint8Array): boolean {
     const operations = this.#decodeIfNeeded(bytes)?.operations ?? [];
-    return operations.some(([name]) => name !== REJECTED[0] && !this.has(name));
+    return operations.some(([name]) => APPLICATION_NAME.test(name) && !this.has(name));
   }
 
   /** Decodes a chunk, unless it cannot have an operation for another application. */
   #decodeIfNeeded(bytes: Uint8Array): OperationsChunk | undefined {
     if (this.#packedNames.some((name) => isOnlyFor(bytes, name))) return undefined;
-    try {
-      const chunk = decodeChunk(bytes);
-      return chunk.kind === 'operations' ? chunk : undefined;
-    } catch (error) {
-      if (error instanceof BadChunkError) return undefined;
-      throw error;
-    }
+    return decodeIfOperations(bytes);
   }
 }

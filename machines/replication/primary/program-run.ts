@@ -48,6 +48,8 @@ export interface ProgramRunOptions {
   readonly version: () => number;
   /** Returns whether the state lacks deferred operations, and so may be older than it was. */
   readonly isReplaying: () => boolean;
+  /** Returns whether the state must not be served, because it differs from that of other replicas. */
+  readonly differs?: () => boolean;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer' | 'processId'>;
   /** Called with the hosted node when the program starts, and with undefined when it stops. */
@@ -119,10 +121,12 @@ export class ProgramRun {
     return this.#run !== undefined;
   }
 
-  /** Whether a later run has begun, the cluster has dropped the session, or a snapshot has set the state back. */
+  /** Whether a later run has begun, the cluster has dropped the session, a snapshot has set the state back, or replicas differ. */
   get isOver(): boolean {
     if (this.#isSuperseded) return true;
-    return this.#run !== undefined && (this.#latestRun !== this.#run || this.#options.isReplaying());
+    if (this.#run === undefined) return false;
+    if (this.#options.differs?.()) return true;
+    return this.#latestRun !== this.#run || this.#options.isReplaying();
   }
 
   get isAnswered(): boolean {

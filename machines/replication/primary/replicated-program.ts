@@ -84,6 +84,7 @@ export async function programsOf(
           state: () => state.reader(name),
           version: () => state.version(name),
           isReplaying: () => state.isReplaying,
+          differs: () => state.agreement.hasVerdict(name),
         };
         const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
         return {

@@ -1,6 +1,6 @@
 import type { Address } from '../../../actors/core/address.ts';
 import type { ListedResults } from '../../shared/refusal.ts';
-import type { Difference } from '../replica-digests.ts';
+import type { Difference } from '../agreement.ts';
 
 // Messages between clients and replicas. They are the same for every replication protocol.
 
@@ -58,6 +58,8 @@ export type Answers = {
    * queries.
    */
   readonly askAgain?: true;
+  /** Set if the node's data differs from the majority's. Its errors are only for a client that has chosen this node. */
+  readonly askElsewhere?: true;
 };
 /** The answer to one query, or its error. */
 export type Answer = readonly [answer: unknown] | readonly [undefined, code: string, message: string];
@@ -95,8 +97,16 @@ export type ReplicaStatus = {
   readonly isReplaying?: true;
   /** The number of deferred operations of each application that has any. */
   readonly deferred?: readonly (readonly [application: string, count: number])[];
-  /** The divergences from other nodes that this node detected while it was the leader. */
+  /** The current divergences from other nodes. Only the leader reports them. */
   readonly differences?: readonly Difference[];
+  /** Set while the replica's data differs from the majority's. */
+  readonly outvoted?: {
+    readonly applications: readonly string[];
+    /** The message of the node's error. */
+    readonly reason: string;
+    /** Whether the replica supplies backups, because no voter has better data. */
+    readonly isSource: boolean;
+  };
 };
 
 /** The members of a cluster. */

@@ -116,6 +116,17 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   throw new BadChunkError('a chunk has an unknown kind');
 }
 
+/** Decodes a chunk of operations. Returns undefined for any other chunk, and for invalid bytes. */
+export function decodeIfOperations(bytes: Uint8Array): OperationsChunk | undefined {
+  try {
+    const chunk = decodeChunk(bytes);
+    return chunk.kind === 'operations' ? chunk : undefined;
+  } catch (error) {
+    if (error instanceof BadChunkError) return undefined;
+    throw error;
+  }
+}
+
 /**
  * Returns true only if no operation of the chunk is for another valid application name. Takes constant time, because
  * the name is the last item of the chunk. A packed name begins with a byte that no valid name contains, so it cannot be

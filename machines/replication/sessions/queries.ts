@@ -30,8 +30,11 @@ export interface Watcher {
   readonly newerThan: number;
 }
 
+/** The part of a state that queries read. */
+export type QueriedState = Pick<ReplicatedState, 'query' | 'directAccess'>;
+
 /** Answers queries from the applied state, up to `ANSWERS_BYTES_MAX`. */
-export function answersTo({ id, queries }: WaitingQuery, state: ReplicatedState): Answers[] {
+export function answersTo({ id, queries }: WaitingQuery, state: QueriedState): Answers[] {
   if (!('packed' in queries)) return answerEach(id, queries, state);
   const { application, packed } = queries;
   const answers = attempt(() => state.directAccess(application)?.getAll(packed));
@@ -56,7 +59,7 @@ function attempt<Result>(work: () => Result): Result | undefined {
   }
 }
 
-function answerEach(id: number, queries: readonly ApplicationQuery[], state: ReplicatedState): Answers[] {
+function answerEach(id: number, queries: readonly ApplicationQuery[], state: QueriedState): Answers[] {
   const answers: Answer[] = [];
   let bytes = 0;
   for (const [name, query] of queries) {
@@ -94,7 +97,7 @@ export function answerIfNewer(watcher: Watcher, state: ReplicatedState): Followe
  * Runs one query. A failure is the fault of the client or the application, so it is returned to the client.
  * Corruption errors are rethrown and stop the node.
  */
-function answerTo(name: string, query: unknown, state: ReplicatedState): Answer {
+function answerTo(name: string, query: unknown, state: QueriedState): Answer {
   try {
     const answer = responseCopy(notAsync(state.query(name, query)));
     const bytes = packedBytesOver(RESULT_BYTES_MAX, answer);

@@ -186,7 +186,7 @@ function isNextPiece({ state }: ReplicaContext, piece: SnapshotChunk | undefined
 
 /**
  * Offers a snapshot to a receiver that is missing the slots after `applied`. Spawns a sender with its own
- * view of the disk, unless the receiver already has one.
+ * view of the disk, unless the receiver already has one. Offers nothing if this replica's data may be wrong.
  */
 export function offerSnapshot(
   context: ReplicaContext,
@@ -195,6 +195,7 @@ export function offerSnapshot(
   key = nodeOf(to),
   request?: number,
 ): Effect[] {
+  if (!context.state.agreement.isSource) return [];
   if (context.sendingTo.has(key)) {
     const message: OfferAgain = { type: 'offerAgain', applied };
     return [send(addressOf(context.node, 'snapshotSender', key), message)];

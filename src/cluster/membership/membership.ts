@@ -47,6 +47,8 @@ export interface MembershipDependencies {
   /** Returns the current leadership, or undefined if there is no leader. Its term never decreases. */
   leadership(): Promise<Leadership | undefined>;
   isUp(node: string): boolean;
+  /** Returns the error message of a node that must not lead, because its data differs from the majority's. */
+  whyOutvoted?(node: string): string | undefined;
   /** Whether the nodes run in other processes. A learner then stops permanently when another change displaces it. */
   readonly areRemote?: boolean;
   setMembers(leader: string, message: SetMembers): void;
@@ -177,6 +179,8 @@ export class Membership {
       contactUntilMs ??= clock.now() + NO_CONTACT_MS_MAX;
       initialLeader ??= leader;
       if (to === undefined ? leader !== initialLeader : leader === to) return true;
+      const whyOutvoted = to === undefined ? undefined : this.#dependencies.whyOutvoted?.(to);
+      if (whyOutvoted !== undefined) throw new TransferFailedError(to, whyOutvoted);
       const outcome = request === undefined ? undefined : outcomeOf(request, leadership);
       if (outcome === 'underWay') return false;
       if (outcome === 'failed' && ++failures === TRANSFERS_MAX)

@@ -9,7 +9,7 @@ export const view: ProtocolView = {
   algorithmRoles: ['server'],
   recoveryStates: ['installing'],
   tones: { lostJournal: 'bad', follower: 'calm', candidate: 'busy', leader: 'lead' },
-  routine: ['heartbeat', 'heartbeatReply', ...LOG_ROUTINE],
+  routine: ['heartbeat', 'heartbeatReply', 'digests', ...LOG_ROUTINE],
   facts: [
     { label: 'term', path: ['term'] },
     { label: 'committed', path: ['log', 'commitIndex'] },

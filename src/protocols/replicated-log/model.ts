@@ -1,6 +1,6 @@
 import type { Envelope } from '../../../actors/core/address.ts';
 import type { NodeState } from '../../../actors/core/node.ts';
-import { ReplicaDigests } from '../../../machines/replication/replica-digests.ts';
+import { Agreement } from '../../../machines/replication/agreement.ts';
 import type { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
 import type {
   Answers,
@@ -57,8 +57,8 @@ export function claimApplied(claim: MakeClaim): Instrument {
 }
 
 function describeState(object: object): unknown {
-  // The digests are derived from the applied batches and only cause warnings.
-  if (object instanceof ReplicaDigests) return '';
+  // The digests are derived from the applied batches, and have no effect while the application is deterministic.
+  if (object instanceof Agreement) return '';
   const since = applied.get(object);
   if (since === undefined) return undefined;
   const state = object as ReplicatedState;

@@ -44,8 +44,31 @@ function apply(state: ReplicatedState, writes: readonly Written[]): void {
   }
 }
 
-const compare = (one: ReplicatedState, other: ReplicatedState) =>
-  one.digests.compare('0', '1', other.digests.report!).map(({ message }) => message);
+/** Returns the warnings of the leader of two nodes, which has the state `one`, after it has compared it with `other`. */
+function compare(one: ReplicatedState, other: ReplicatedState): string[] {
+  one.agreement.hear('0', '1', other.applied, other.agreement.report);
+  return judge(one, '0', ['0', '1']);
+}
+
+/** Runs enough rounds for any verdict, and returns the warnings. */
+function judge({ agreement }: ReplicatedState, node: string, members: readonly string[]): string[] {
+  const round = { node, leader: '0', members, voterSets: [members], roundMs: 40, electionTimeoutMs: 90 };
+  return Array.from({ length: 20 }, () => agreement.judge(round))
+    .flat()
+    .map(({ message }) => message);
+}
+
+/** Lets all replicas exchange their reports, and returns how each one then handles calls. */
+function exchange(states: readonly ReplicatedState[]): string[] {
+  const members = states.map((_, node) => String(node));
+  for (let turn = 0; turn < 3; turn++)
+    for (const [node, state] of states.entries()) {
+      for (const [other, { applied, agreement }] of states.entries())
+        if (other !== node) state.agreement.hear(String(node), String(other), applied, agreement.report);
+      judge(state, String(node), members);
+    }
+  return states.map(({ agreement }) => (agreement.isOutvoted ? 'outvoted' : agreement.handlingOf('notes')));
+}
 
 const notes = (count: number): Written[] =>
   Array.from({ length: count }, (_, number) => ({ key: `note ${number}`, value: { number } }));
@@ -97,7 +120,9 @@ describe('ReplicaDigests', () => {
       apply(one, notes(20));
       apply(other, notes(20));
       expect(compare(one, other)[0]).to.match(/^application "notes" has different data on node 0 and node 1/);
-      expect(one.digests.differences).to.deep.equal([{ application: 'notes', nodes: ['0', '1'], index: 21 }]);
+      expect(one.agreement.differencesOf('0')).to.deep.equal([
+        { application: 'notes', nodes: ['0', '1'], index: 21 },
+      ]);
       expect(compare(one, other)).to.deep.equal([]);
     });
 
@@ -157,6 +182,45 @@ describe('ReplicaDigests', () => {
       expect(compare(one, other)).to.have.length(1);
     });
   }
+
+  it('compares a report of a later slot once it has applied that slot', () => {
+    const [one, other] = [replica(), replica(changing('note 3'))];
+    apply(one, notes(2));
+    apply(other, notes(10));
+    expect(compare(one, other)).to.deep.equal([]);
+    apply(one, notes(20).slice(2));
+    expect(judge(one, '0', ['0', '1'])).to.have.length(1);
+  });
+
+  it('outvotes only a replica that differs after the digests have started at three different slots', () => {
+    const starts = [10, 20, 30];
+    const states = starts.map((count) =>
+      upgradedAfter(notes(count), count === 20 ? changing('note 45') : undefined),
+    );
+    for (const [node, state] of states.entries()) apply(state, notes(40).slice(starts[node]));
+    expect(exchange(states)).to.deep.equal(['serve', 'serve', 'serve']);
+    for (const state of states) apply(state, notes(50).slice(40));
+    expect(exchange(states)).to.deep.equal(['serve', 'outvoted', 'serve']);
+  });
+
+  it('keeps a verdict after a restart, although the first comparison with later digests shows no difference', () => {
+    const journal = journalAfter(notes(10));
+    const fields = unpack(journal.get(HEADER_KEY)!) as unknown[];
+    journal.commit([{ key: HEADER_KEY, value: pack(fields.slice(0, 6)) }], () => {});
+    const odd = replica(changing('note 35'), undefined, journal);
+    const others = [upgradedAfter(notes(20)), upgradedAfter(notes(20))];
+    apply(odd, notes(30).slice(10));
+    for (const state of others) apply(state, notes(30).slice(20));
+    exchange([odd, ...others]);
+    for (const state of [odd, ...others]) apply(state, notes(40).slice(30));
+    expect(exchange([odd, ...others])[0]).to.equal('outvoted');
+    journal.commit(odd.takeDirty()!, () => {});
+    expect(exchange([replica(undefined, undefined, journal), ...others])).to.deep.equal([
+      'outvoted',
+      'serve',
+      'serve',
+    ]);
+  });
 
   it('names both application versions if they differ', () => {
     const [one, other] = [replica(undefined, '1'), replica(({ key }) => ({ key, value: 2 }), '2')];

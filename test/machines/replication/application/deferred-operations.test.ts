@@ -102,7 +102,7 @@ describe('deferred operations', () => {
     expect(state.deferred).to.deep.equal([['counter', 2]]);
     expect(() => applyNext(state)).to.throw('before the deferred operations');
     expect(state.digests.report).to.equal(undefined);
-    expect(state.digests.compare('0', '1', other.digests.report!)).to.deep.equal([]);
+    expect(state.digests.compare('1', other.digests.report!)).to.equal(undefined);
   });
 
   it('are discarded up to the position in `discardDeferredUntil`, with or without their application', () => {
