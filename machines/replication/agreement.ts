@@ -199,10 +199,6 @@ export class Agreement {
     });
   }
 
-  hasVerdict(application: string): boolean {
-    return this.#verdicts.has(application);
-  }
-
   isPeerOutvoted(node: string): boolean {
     return this.#peers.get(node)?.data === 'outvoted';
   }

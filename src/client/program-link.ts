@@ -1,10 +1,12 @@
 import type { Envelope, Message } from '../../actors/core/address.ts';
 import { packFrames } from '../../actors/encoding/codec.ts';
-import type { SynodError } from '../../actors/support/errors.ts';
+import { SynodError } from '../../actors/support/errors.ts';
+import { REPLICAS_DIFFER } from '../../machines/replication/errors.ts';
 import type {
   FromProgram,
   ProgramPing,
   RunLost,
+  RunsElsewhere,
   ToProgram,
 } from '../../machines/replication/primary/messages.ts';
 import { HOSTED } from '../../machines/replication/primary/messages.ts';
@@ -49,6 +51,8 @@ export class ProgramLink implements GatewayUser {
   #run = 0;
   #node = '';
   #isConnected = false;
+  /** Why the leader does not run the program, if it has said so since the last run. */
+  #whyDiffers: string | undefined;
   /** Whether a message has been sent since the last response. */
   #isWaiting = false;
 
@@ -82,6 +86,8 @@ export class ProgramLink implements GatewayUser {
   }
 
   receive(message: Message, node: string): void {
+    if (message.type === 'runsElsewhere')
+      this.#whyDiffers = (message as RunsElsewhere).whyDiffers ?? this.#whyDiffers;
     if (message.type === 'runsElsewhere' && node === this.#node) this.#disconnect();
     if (message.type === 'runLost' && (message as RunLost).run === this.#run) this.#forgetRun();
     if (message.type === 'programPong') this.#noteResponse(node);
@@ -95,6 +101,7 @@ export class ProgramLink implements GatewayUser {
       this.#run = run;
       this.#node = node;
       this.#isConnected = true;
+      this.#whyDiffers = undefined;
       this.gateway.nodeStarted(HOSTED);
     }
     this.gateway.receive(envelopes, HOSTED);
@@ -128,6 +135,7 @@ export class ProgramLink implements GatewayUser {
     const { nodes, outages } = this.#cluster;
     // These are likelier causes, which the caller reports.
     if (outages.voters?.isConnected() === false || outages.withStorageErrors(ms).length > 0) return undefined;
+    if (this.#whyDiffers !== undefined) return new SynodError(REPLICAS_DIFFER, this.#whyDiffers);
     const silent = nodes.find((node) => this.#cluster.isUp(node) && !this.#responded.has(node));
     return silent === undefined ? undefined : new SilentApplicationError(silent, this.#options.application);
   };

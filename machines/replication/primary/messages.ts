@@ -37,7 +37,11 @@ export type RunLost = { readonly type: 'runLost'; readonly run: number };
  * The program is not running on this node. If it starts here later, the node notifies the clients that have
  * asked.
  */
-export type RunsElsewhere = { readonly type: 'runsElsewhere' };
+export type RunsElsewhere = {
+  readonly type: 'runsElsewhere';
+  /** The error message of a leader that does not run the program, because the replicas differ. */
+  readonly whyDiffers?: string;
+};
 
 /** Asks whether a node has the program's role. A node without the application does not respond. */
 export type ProgramPing = { readonly type: 'programPing' };

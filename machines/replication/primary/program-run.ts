@@ -26,7 +26,7 @@ import {
 } from './journal-operations.ts';
 import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
 import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
-import { type FromProgram, HOSTED, type RunLost, type ToProgram } from './messages.ts';
+import { type FromProgram, HOSTED, type RunLost, type RunsElsewhere, type ToProgram } from './messages.ts';
 import { Proposals } from './proposals.ts';
 
 /** What the hosting node provides to a program. */
@@ -48,8 +48,8 @@ export interface ProgramRunOptions {
   readonly version: () => number;
   /** Returns whether the state lacks deferred operations, and so may be older than it was. */
   readonly isReplaying: () => boolean;
-  /** Returns whether the state must not be served, because it differs from that of other replicas. */
-  readonly differs?: () => boolean;
+  /** Returns an error message while the state must not be served, because it differs from that of other replicas. */
+  readonly whyDiffers?: () => string | undefined;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer' | 'processId'>;
   /** Called with the hosted node when the program starts, and with undefined when it stops. */
@@ -125,7 +125,7 @@ export class ProgramRun {
   get isOver(): boolean {
     if (this.#isSuperseded) return true;
     if (this.#run === undefined) return false;
-    if (this.#options.differs?.()) return true;
+    if (this.#options.whyDiffers?.() !== undefined) return true;
     return this.#latestRun !== this.#run || this.#options.isReplaying();
   }
 
@@ -171,6 +171,8 @@ export class ProgramRun {
 
   receive(message: Received<ToProgram>): Effect[] {
     const { run, frame, isRead, from } = message;
+    const whyDiffers = this.#options.whyDiffers?.();
+    if (whyDiffers !== undefined) return [send<RunsElsewhere>(from, { type: 'runsElsewhere', whyDiffers })];
     if (this.#hosted === undefined) return [];
     // Either this node has been deposed, or a restore has set the run numbers back. A confirmation proves the latter.
     if (run > this.#run!) return this.#confirmFirst(message);

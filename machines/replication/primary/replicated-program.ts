@@ -84,7 +84,7 @@ export async function programsOf(
           state: () => state.reader(name),
           version: () => state.version(name),
           isReplaying: () => state.isReplaying,
-          differs: () => state.agreement.hasVerdict(name),
+          whyDiffers: () => state.agreement.errorOf(node, name)?.message,
         };
         const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
         return {

@@ -220,7 +220,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
       spoiltActors.clear();
       const before = (await test.status()).nodes[0]!.applied;
       const read = actor.getSnapshot({ timeoutMs: 2000 });
-      expect(await rejectionOf(test.drive(read))).to.have.property('code');
+      expect(await rejectionOf(test.drive(read))).to.have.nested.property('cause.code', DIFFER);
       // The leader does not fill the log with attempts to run the actors.
       expect((await test.status()).nodes[0]!.applied).to.be.at.most(before! + 1);
       expect(await test.add()).to.equal(1);
