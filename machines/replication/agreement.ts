@@ -91,6 +91,7 @@ export class Agreement {
   readonly #warned = new Set<string>();
   #round: Round | undefined;
   #hasSeenDifference = false;
+  #hasTallied = false;
   #isUnsaved = false;
   /** How long no leader has been known, although peers were reachable. */
   #leaderlessMs = 0;
@@ -106,8 +107,9 @@ export class Agreement {
   load(store: JournalView, applied: number): void {
     const stored = loadVerdicts(store);
     // A verdict about a later slot concerns data that was deleted to make room for a snapshot.
-    const verdicts = stored?.filter(({ index }) => index <= applied) ?? [];
+    const verdicts = stored?.verdicts.filter(({ index }) => index <= applied) ?? [];
     this.#hasSeenDifference = stored !== undefined;
+    this.#hasTallied = stored?.hasTallied ?? false;
     this.#isUnsaved = false;
     this.#peers.clear();
     this.#suspected.clear();
@@ -126,21 +128,22 @@ export class Agreement {
   takeUnsaved(): JournalWrite[] {
     if (!this.#isUnsaved) return [];
     this.#isUnsaved = false;
-    return [verdictsRecord([...this.#otherVerdicts, ...this.#verdicts.values()])];
+    const verdicts = [...this.#otherVerdicts, ...this.#verdicts.values()];
+    return [verdictsRecord({ hasTallied: this.#hasTallied, verdicts })];
   }
 
   /** The writes that end all verdicts, for the transaction that switches to a snapshot. */
   get resetWrites(): JournalWrite[] {
-    return this.#hasSeenDifference ? [verdictsRecord([])] : [];
+    return this.#hasSeenDifference ? [verdictsRecord({ hasTallied: this.#hasTallied, verdicts: [] })] : [];
   }
 
   /**
-   * The slot up to which this node passes no log to others. After a difference, an empty node must copy the data, because
-   * applying the log again could give yet another result. A node that only lags still applies the log, and so has a vote of
-   * its own.
+   * The slot up to which this node passes no log to others. Once a difference is tallied, an empty node is being rebuilt.
+   * It must copy the data, because applying the log again could give yet another result. Until then, it may be the node
+   * whose own vote is missing.
    */
   get unretainedSlot(): number {
-    return this.#hasSeenDifference ? 1 : 0;
+    return this.#hasTallied ? 1 : 0;
   }
 
   /** Whether the replica serves every application. */
@@ -284,6 +287,9 @@ export class Agreement {
     for (const { application, difference } of this.#differences()) {
       difference.rounds += 1;
       difference.isBacked = this.#isBacked(round, application, difference);
+      if (this.#hasTallied || !this.#isTallied(application, difference)) continue;
+      this.#hasTallied = true;
+      this.#isUnsaved = true;
     }
     for (const { name } of this.#applications) this.#judgeApplication(round, name);
     this.#countLeaderless(round);
@@ -325,6 +331,16 @@ export class Agreement {
     return voterSets.every((voters) => 2 * voters.filter(agrees).length > voters.length);
   }
 
+  /** Returns whether no further vote can change the outcome of a difference. */
+  #isTallied(application: string, { isBacked, isOutvotedByPeer, index }: PeerDifference): boolean {
+    if (isBacked || isOutvotedByPeer) return true;
+    return this.#otherVoters().every((voter) => {
+      const relation = this.#peers.get(voter)?.relations.get(application);
+      if (relation === undefined) return false;
+      return relation.difference !== undefined || relation.equalAt >= index;
+    });
+  }
+
   #comparePending(node: string, other: string, peer: Peer): void {
     const { pending } = peer;
     if (pending === undefined || this.#digests.isAhead(pending)) return;
@@ -341,9 +357,7 @@ export class Agreement {
     for (const comparison of comparisons) {
       const relation = relations.getOrInsertComputed(comparison.application, () => newRelation(comparison));
       updateRelation(relation, comparison, report, node);
-      if (comparison.isEqual || this.#hasSeenDifference) continue;
-      this.#hasSeenDifference = true;
-      this.#isUnsaved = true;
+      if (!comparison.isEqual) this.#hasSeenDifference = true;
     }
   }
 

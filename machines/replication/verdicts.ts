@@ -2,10 +2,7 @@ import { pack, unpack } from '../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../actors/storage/journal.ts';
 import { isNonNegativeInteger } from '../shared/integers.ts';
 
-/**
- * The key of a node's verdicts. The record describes this node's copy of the data, so snapshots and backups omit it. It
- * exists from the first difference that the node has seen.
- */
+/** The record describes this node's copy of the data, so snapshots and backups omit it. */
 const VERDICTS_KEY: JournalKey = ['agreement'];
 
 /** The slots in which two replicas began to differ: those after `after`, up to and including `index`. */
@@ -23,28 +20,43 @@ export interface Verdict extends Divergence {
   readonly other: string;
 }
 
-export function verdictsRecord(verdicts: Iterable<Verdict>): JournalWrite {
-  const rows = Array.from(verdicts, ({ application, kind, other, after, index }) => [
+/** What a node stores about differences. A node that has never seen one has no record. */
+export interface StoredVerdicts {
+  /** Whether a difference has been decided, or has had the votes of all voters. */
+  readonly hasTallied: boolean;
+  readonly verdicts: readonly Verdict[];
+}
+
+export function verdictsRecord({ hasTallied, verdicts }: StoredVerdicts): JournalWrite {
+  const rows = verdicts.map(({ application, kind, other, after, index }) => [
     application,
     kind,
     other,
     after,
     index,
   ]);
-  return { key: VERDICTS_KEY, value: pack(rows) };
+  return { key: VERDICTS_KEY, value: pack([hasTallied, rows]) };
 }
 
 /**
  * Returns the stored verdicts, or undefined if the node has never seen a difference.
  * @throws TypeError if the record is corrupt.
  */
-export function loadVerdicts(store: JournalView): Verdict[] | undefined {
+export function loadVerdicts(store: JournalView): StoredVerdicts | undefined {
   const record = store.get(VERDICTS_KEY);
   if (record === undefined) return undefined;
-  const rows = unpack(record);
-  if (!Array.isArray(rows) || !rows.every(isRow))
+  const decoded = unpack(record);
+  const [hasTallied, rows]: unknown[] = Array.isArray(decoded) ? decoded : [];
+  if (typeof hasTallied !== 'boolean' || !Array.isArray(rows) || !rows.every(isRow))
     throw new TypeError('the record of the differences between replicas is corrupt');
-  return rows.map(([application, kind, other, after, index]) => ({ application, kind, other, after, index }));
+  const verdicts = rows.map(([application, kind, other, after, index]) => ({
+    application,
+    kind,
+    other,
+    after,
+    index,
+  }));
+  return { hasTallied, verdicts };
 }
 
 function isRow(row: unknown): row is [string, Verdict['kind'], string, number, number] {
