@@ -45,7 +45,7 @@ export const actions = {
     }
     const { changes } = event;
     if (changes !== undefined)
-      context.agreement?.hear(context.node, nodeOfMember(member), changes.index, changes);
+      context.agreement?.noteReport(context.node, nodeOfMember(member), changes.index, changes);
     return confirmReads(context);
   },
 

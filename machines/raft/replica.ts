@@ -233,7 +233,7 @@ function compareData({ context }: OnlyContext): Effect[] {
 function noteDigests({ context, event }: Arguments): Effect | undefined {
   assertEvent(event, 'digests');
   const { agreement } = context.state;
-  agreement.hear(context.node, nodeOf(event.from), event.applied, event.changes);
+  agreement.noteReport(context.node, nodeOf(event.from), event.applied, event.changes);
   return event.isRequest && agreement.isUnanimous ? send(event.from, digestsOf(context, false)) : undefined;
 }
 

@@ -259,7 +259,7 @@ export class Agreement {
   }
 
   /** Records the report that the replica of `node` has received from `other`, which has applied `applied` slots. */
-  hear(node: string, other: string, applied: number, report: AgreementReport | undefined): void {
+  noteReport(node: string, other: string, applied: number, report: AgreementReport | undefined): void {
     const peer = this.#peers.getOrInsertComputed(other, newPeer);
     peer.quietRounds = 0;
     if (report === undefined) {

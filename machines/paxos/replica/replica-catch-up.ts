@@ -39,7 +39,7 @@ export const actions = {
     context.peers.set(nodeOf(event.from), { applied, durable, floor });
     context.peersSinceStart.add(nodeOf(event.from));
     context.peersSinceReport.add(nodeOf(event.from));
-    context.state.agreement.hear(context.node, nodeOf(event.from), applied, event.changes);
+    context.state.agreement.noteReport(context.node, nodeOf(event.from), applied, event.changes);
   },
 
   judgeData({ context }: OnlyContext): Effect[] {

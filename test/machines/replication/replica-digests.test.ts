@@ -46,7 +46,7 @@ function apply(state: ReplicatedState, writes: readonly Written[]): void {
 
 /** Returns the warnings of the leader of two nodes, which has the state `one`, after it has compared it with `other`. */
 function compare(one: ReplicatedState, other: ReplicatedState): string[] {
-  one.agreement.hear('0', '1', other.applied, other.agreement.report);
+  one.agreement.noteReport('0', '1', other.applied, other.agreement.report);
   return judge(one, '0', ['0', '1']);
 }
 
@@ -64,7 +64,8 @@ function exchange(states: readonly ReplicatedState[]): string[] {
   for (let turn = 0; turn < 3; turn++)
     for (const [node, state] of states.entries()) {
       for (const [other, { applied, agreement }] of states.entries())
-        if (other !== node) state.agreement.hear(String(node), String(other), applied, agreement.report);
+        if (other !== node)
+          state.agreement.noteReport(String(node), String(other), applied, agreement.report);
       judge(state, String(node), members);
     }
   return states.map(({ agreement }) => (agreement.isOutvoted ? 'outvoted' : agreement.handlingOf('notes')));
