@@ -247,6 +247,7 @@ export {
   DeferredBackupError,
   DependencyError,
   GivenUpError,
+  NoBackupSourceError,
   NodeDownError,
   NoFollowerError,
   NoLeaderError,

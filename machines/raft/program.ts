@@ -89,7 +89,7 @@ export const program: LoadProgram = async (world, options) => {
   const { drain, onSaved } = drainAndSave(programs.drain, world);
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
-    keepAlives: ['heartbeat', 'heartbeatReply', ...PROGRAM_KEEP_ALIVES],
+    keepAlives: ['heartbeat', 'heartbeatReply', 'digests', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'server',
     timeouts: new Timeouts({
       clock,
@@ -108,7 +108,7 @@ export const program: LoadProgram = async (world, options) => {
           clock,
           records,
           readEntry: (position) => readEntry(journal.settled ?? journal, position),
-          digests: state.digests,
+          agreement: state.agreement,
           removedNodes: () => members()?.removed ?? [],
           isReplaying: () => state.isReplaying,
           applied: state.applied,

@@ -4,6 +4,7 @@ import { unpack } from '../../actors/encoding/codec.ts';
 import { estimateBytes } from '../../actors/encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../../actors/storage/journal.ts';
 import { listResults } from '../shared/refusal.ts';
+import { Agreement } from './agreement.ts';
 import type { Application, ReadableState } from './application/application.ts';
 import { Applications } from './application/applications.ts';
 import type { DirectAccess } from './application/direct-access.ts';
@@ -44,6 +45,8 @@ const SLOT_RESULT_BYTES_MAX = 256 * 1024 * 1024;
  * The caller must write the transactions in the order in which they are returned.
  */
 export class ReplicatedState {
+  /** Whether this replica's data agrees with that of the others. It is local to the node, and not replicated. */
+  readonly agreement: Agreement;
   readonly #journal: Journal;
   readonly #applications: Applications;
   /** The applications that have a program, and may therefore raise the format of this node's data. */
@@ -90,6 +93,7 @@ export class ReplicatedState {
     this.#journal = journal;
     this.#applications = new Applications(journal, applications, discardDeferredUntil, replayWithVersion);
     this.replayCheck = new ReplayCheck(this.#applications);
+    this.agreement = new Agreement(applications, this.digests);
     this.#load();
   }
 
@@ -255,6 +259,7 @@ export class ReplicatedState {
     const generation = this.#generation;
     const writes: JournalWrite[] = [...this.#outdated].flatMap(clearGeneration);
     this.#outdated.clear();
+    writes.push(...this.agreement.takeUnsaved());
     for (const [session, value] of this.#sessions.takeDirty()) {
       writes.push({ key: sessionKey(generation, session), value });
     }
@@ -287,6 +292,7 @@ export class ReplicatedState {
 
   /** Whether there are changes that are not part of a transaction yet. */
   get isDirty(): boolean {
+    if (this.agreement.isUnsaved) return true;
     return this.#applied > this.#taken() || this.#outdated.size > 0 || this.#hasReplayed;
   }
 
@@ -363,7 +369,7 @@ export class ReplicatedState {
     const install = this.#currentInstall();
     if (install.index <= this.#applied)
       throw new Error('cannot switch to a snapshot that the applied index has already reached');
-    const writes = install.finish();
+    const writes = [...this.agreement.resetWrites, ...install.finish()];
     this.#switching = true;
     // Drop the transaction being encoded. The snapshot includes its changes.
     if (this.isTaking) this.#flushing.pop();
@@ -491,6 +497,7 @@ export class ReplicatedState {
     this.#hasReplayed = false;
     this.#applications.load(header);
     this.replayCheck.skipTo(header.applied);
+    this.agreement.load(this.#journal, header.applied);
     this.#sessions = SessionTable.restore(
       { nextSession: header.nextSession, uses: header.sessionUses },
       this.#storedSessions(),

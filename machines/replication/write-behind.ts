@@ -122,6 +122,8 @@ export const guards = {
     isLogFilling(context) ||
     isAwaitedByClose(context) ||
     isAwaitedByRollout(context) ||
+    // A node that restarts must know that its data differs.
+    context.state.agreement.isUnsaved ||
     // The start of the node waits for this write.
     context.state.hasUntakenReplay,
 };

@@ -183,6 +183,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
               target: 'waiting',
               reenter: true,
               actions: [
+                'judgeData',
                 'reportProgress',
                 'collect',
                 'askDecidedAtStart',

@@ -22,6 +22,9 @@ export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
  */
 export const REJECTED: NamedOperation = ['', null];
 
+/** Like {@link REJECTED}, for an application whose replicas differ. The operation is that application's name. */
+export const DISPUTED = ':disputed';
+
 /** The names of the applications that a node has. Finds the operations for other applications in encoded chunks. */
 export class KnownApplications {
   readonly #names: readonly string[];
@@ -50,7 +53,7 @@ export class KnownApplications {
   /** Returns whether the chunk has an operation for another application, which {@link rejectOthers} has not replaced. */
   hasOthers(bytes: Uint8Array): boolean {
     const operations = this.#decodeIfNeeded(bytes)?.operations ?? [];
-    return operations.some(([name]) => name !== REJECTED[0] && !this.has(name));
+    return operations.some(([name]) => APPLICATION_NAME.test(name) && !this.has(name));
   }
 
   /** Returns whether the chunk has an operation for one of these known applications. */

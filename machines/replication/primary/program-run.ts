@@ -26,7 +26,7 @@ import {
 } from './journal-operations.ts';
 import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
 import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
-import { type FromProgram, HOSTED, type RunLost, type ToProgram } from './messages.ts';
+import { type FromProgram, HOSTED, type RunLost, type RunsElsewhere, type ToProgram } from './messages.ts';
 import { Proposals } from './proposals.ts';
 
 /** What the hosting node provides to a program. */
@@ -48,6 +48,8 @@ export interface ProgramRunOptions {
   readonly version: () => number;
   /** Returns whether the state lacks deferred operations, and so may be older than it was. */
   readonly isReplaying: () => boolean;
+  /** Returns an error message while the state must not be served, because it differs from that of other replicas. */
+  readonly whyDiffers?: () => string | undefined;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer' | 'processId'>;
   /** Called with the hosted node when the program starts, and with undefined when it stops. */
@@ -119,10 +121,12 @@ export class ProgramRun {
     return this.#run !== undefined;
   }
 
-  /** Whether a later run has begun, the cluster has dropped the session, or a snapshot has set the state back. */
+  /** Whether a later run has begun, the cluster has dropped the session, a snapshot has set the state back, or replicas differ. */
   get isOver(): boolean {
     if (this.#isSuperseded) return true;
-    return this.#run !== undefined && (this.#latestRun !== this.#run || this.#options.isReplaying());
+    if (this.#run === undefined) return false;
+    if (this.#options.whyDiffers?.() !== undefined) return true;
+    return this.#latestRun !== this.#run || this.#options.isReplaying();
   }
 
   get isAnswered(): boolean {
@@ -167,6 +171,8 @@ export class ProgramRun {
 
   receive(message: Received<ToProgram>): Effect[] {
     const { run, frame, isRead, from } = message;
+    const whyDiffers = this.#options.whyDiffers?.();
+    if (whyDiffers !== undefined) return [send<RunsElsewhere>(from, { type: 'runsElsewhere', whyDiffers })];
     if (this.#hosted === undefined) return [];
     // Either this node has been deposed, or a restore has set the run numbers back. A confirmation proves the latter.
     if (run > this.#run!) return this.#confirmFirst(message);

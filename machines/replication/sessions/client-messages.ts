@@ -1,6 +1,6 @@
 import type { Address } from '../../../actors/core/address.ts';
 import type { Explanation, ListedResults } from '../../shared/refusal.ts';
-import type { Difference } from '../replica-digests.ts';
+import type { Difference } from '../agreement.ts';
 import type { VersionStatus } from '../versions/application-versions.ts';
 
 // Messages between clients and replicas. They are the same for every replication protocol.
@@ -63,6 +63,8 @@ export type Answers = {
    * queries.
    */
   readonly askAgain?: true;
+  /** Set if the node's data differs from the majority's. Its errors are only for a client that has chosen this node. */
+  readonly askElsewhere?: true;
 };
 /** The answer to one query, or its error. */
 export type Answer = readonly [answer: unknown] | readonly [undefined, code: string, ...Explanation];
@@ -104,8 +106,16 @@ export type ReplicaStatus = {
   readonly versions?: readonly VersionStatus[];
   /** Set while the replica does not know yet whether it can serve with its code: what it is waiting for. */
   readonly awaitsCode?: string;
-  /** The divergences from other nodes that this node detected while it was the leader. */
+  /** The current divergences from other nodes. Only the leader reports them. */
   readonly differences?: readonly Difference[];
+  /** Set while the replica's data differs from the majority's. */
+  readonly outvoted?: {
+    readonly applications: readonly string[];
+    /** The message of the node's error. */
+    readonly reason: string;
+    /** Whether the replica supplies backups, because no voter has better data. */
+    readonly isSource: boolean;
+  };
 };
 
 /** The members of a cluster. */
