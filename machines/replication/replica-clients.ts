@@ -12,6 +12,7 @@ import {
 } from './differing-calls.ts';
 import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from './replica-context.ts';
 import type { ConfirmRead, Leadership, Propose } from './replica-messages.ts';
+import type { ReplicatedState } from './replicated-state.ts';
 import type { Batch } from './sessions/batch.ts';
 import type {
   Answers,
