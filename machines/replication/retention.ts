@@ -7,7 +7,8 @@ import type { ReplicaSettings } from './settings.ts';
  * were rejected for lack of their application. Another node would defer or apply them, so it must get a snapshot instead.
  *
  * The same holds for the operations of a user's application after a normal stop, when a deploy may have changed its code.
- * After a kill under load, the stores end at different slots, and a snapshot for each node would be too costly.
+ * After a kill under load, the stores end at different slots, and a snapshot for each node would be too costly. An empty node
+ * gets one even then: it may lack the code of the oldest operations, and would apply them with the code that it has.
  * @param log The slots that the node has kept.
  */
 export function lastUnretainedSlot(
@@ -21,6 +22,7 @@ export function lastUnretainedSlot(
     if (slot > last && slot <= state.applied && batch.some((chunk) => state.known.hasOthers(chunk)))
       last = slot;
   const { known } = state;
+  if (known.deployed.length > 0 && log.length > 0) last = Math.max(last, 1);
   let lastDeployed = 0;
   for (const { slot, batch } of log)
     if (slot > lastDeployed && batch.some((chunk) => known.hasAny(chunk, known.deployed)))

@@ -235,3 +235,39 @@ describe('a new member of a cluster that has switched versions', () => {
     expect(await releases.balances()).to.deep.equal([3, 3, 3, 3]);
   });
 });
+
+describe('an empty node of a cluster whose log has operations of older code', () => {
+  async function rebuild(releases: Releases, release: string): Promise<void> {
+    await releases.kill([2]);
+    releases.world.forget('2');
+    await releases.start(release, [2]);
+    await releases.wait(2000);
+  }
+
+  for (const protocol of PROTOCOL_NAMES) {
+    it(`does not apply those of code without a version, with ${protocol}`, async () => {
+      await using releases = await Releases.start(protocol, '?1', UNSAVED);
+      await releases.credit();
+      await releases.kill();
+      await releases.start('2 ?1');
+      await releases.wait(1000);
+      await releases.credit();
+      await rebuild(releases, '2');
+      expect(await releases.balances()).to.deep.equal([3, 3, 3]);
+    });
+
+    it(`does not apply the saved ones because of replayWithVersion, with ${protocol}`, async () => {
+      await using releases = await Releases.start(protocol, '1');
+      await releases.credit();
+      await releases.wait(5000);
+      await releases.credit();
+      await releases.kill();
+      releases.settings.replayWithVersion = { account: '5' };
+      await releases.start('5');
+      await releases.wait(1000);
+      const balance = await releases.credit();
+      await rebuild(releases, '5');
+      expect(await releases.balances()).to.deep.equal([balance, balance, balance]);
+    });
+  }
+});
