@@ -19,7 +19,7 @@ import { ROUNDS_WITHOUT_QUORUM_MAX } from './leader/elections.ts';
 import { leader } from './leader/leader.ts';
 import type { LeaderInput } from './leader/leader-context.ts';
 import { scout } from './leader/scout.ts';
-import { recall } from './replica/decided-range.ts';
+import { rangeRecord, recall, recallUnsaved } from './replica/decided-range.ts';
 import { replica } from './replica/replica.ts';
 import type { ReplicaInput } from './replica/replica-context.ts';
 import { PAXOS_DEFAULTS, type PaxosSettings } from './settings.ts';
@@ -58,7 +58,13 @@ export const program: LoadProgram = async (world, options) => {
     settings.discardDeferredUntil,
     settings.replayWithVersion,
   );
-  state.replayCheck.begin(journal);
+  state.replayCheck.begin(journal, (slot) => rangeRecord(recalled.range, slot));
+  const recalled = recallUnsaved(
+    recall(store, state.applied, records.accepted),
+    journal,
+    { applied: state.applied, last: state.replayCheck.pendingSlot },
+    records.accepted,
+  );
   const programs = await programsOf(
     applications,
     { leaderRole: 'leader', electionTimeoutMs: settings.electionTimeoutMs },
@@ -102,7 +108,7 @@ export const program: LoadProgram = async (world, options) => {
           readClock: clockReader(world),
           readBatch,
           unretainedSlot: lastUnretainedSlot(records.accepted, state, settings),
-          recalled: recall(store, state.applied, records.accepted),
+          recalled,
           nonce,
           floorAtStart: records.floor,
           programs: Object.keys(programs.roles),

@@ -11,7 +11,7 @@ import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { type Configuration, initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
-import { configurationOf, type Entry, lastIndex } from './log.ts';
+import { commitTo, configurationOf, type Entry, lastIndex } from './log.ts';
 import { type Anchor, loadMember, loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
@@ -51,6 +51,7 @@ export const program: LoadProgram = async (world, options) => {
   );
   state.replayCheck.begin(journal);
   const records = loadServerRecords(journal, state, nodes);
+  commitTo(records.log, Math.min(state.replayCheck.pendingSlot, lastIndex(records.log)));
   const { base, entries } = records.log;
   const slots = (entries as Entry[]).map(({ batch }, offset) => ({ slot: base.index + 1 + offset, batch }));
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a

@@ -1,7 +1,7 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { partsOf, toBallot, toCount } from '../acceptor/acceptor-records.ts';
-import { type Ballot, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';
+import { type Ballot, highestBallot, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';
 import { holdsDecidedValue } from '../rules/decided-value.ts';
 
 /*
@@ -20,7 +20,7 @@ export interface DecidedRange {
   fromSlot: Slot;
 }
 
-/** The decisions that a replica recovers at startup for slots that it has already applied. */
+/** The decisions that a replica recovers at startup for slots that it has applied before. */
 export interface Recalled {
   readonly range: DecidedRange;
   readonly decided: readonly Pvalue[];
@@ -28,7 +28,7 @@ export interface Recalled {
 
 /**
  * Stored in the store but not part of the replicated state, because replicas may learn the same slot in
- * different ballots.
+ * different ballots. The journal has a record of its own, which goes with the checksums of `ReplayCheck`.
  */
 const RANGE: JournalKey = ['decided'];
 
@@ -52,6 +52,21 @@ export function recall(store: JournalView, applied: Slot, accepted: readonly Pva
       pvalue.slot >= range.fromSlot && pvalue.slot <= applied && holdsDecidedValue(pvalue, range.ballot),
   );
   return { range, decided };
+}
+
+/** Adds the decisions of the slots after `applied` and up to `last`, which the replica has applied but not saved. */
+export function recallUnsaved(
+  recalled: Recalled,
+  journal: JournalView,
+  { applied, last }: { readonly applied: Slot; readonly last: Slot },
+  accepted: readonly Pvalue[],
+): Recalled {
+  if (last <= applied) return recalled;
+  const unsaved = recall(journal, last, accepted);
+  return {
+    range: { ...recalled.range, ballot: highestBallot(recalled.range.ballot, unsaved.range.ballot) },
+    decided: [...recalled.decided, ...unsaved.decided.filter(({ slot }) => slot > applied)],
+  };
 }
 
 function loadRange(store: JournalView, applied: Slot): DecidedRange | undefined {

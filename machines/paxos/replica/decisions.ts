@@ -44,13 +44,13 @@ export function emptyDecisionLog(highest: Slot): DecisionLog {
   };
 }
 
-/** Returns the decision log of a replica at startup, filled with the recovered decisions. */
+/** Returns the decision log of a replica at startup, filled with the recovered decisions. It updates `range` in place. */
 export function recalledDecisionLog(
   applied: Slot,
   { range, decided }: Recalled,
   bytesMax: number,
 ): DecisionLog {
-  const log = { ...emptyDecisionLog(applied), range: { ...range } };
+  const log = { ...emptyDecisionLog(applied), range };
   for (const { slot, batch } of decided) addDecided(log, slot, batch);
   prune(log, applied, bytesMax);
   return log;

@@ -17,6 +17,9 @@ const NO_WRITES: readonly JournalWrite[] = [];
  * Protects the applications that have no version in force. After a kill, a node applies the unsaved operations again,
  * perhaps with other code. So the node journals its running checksums, and the replay must reproduce them. The operations
  * after the last journal write are not protected.
+ *
+ * The replay must come from the node's own journal, before the node takes part in the protocol. Otherwise a node that has missed
+ * the operations, and so has no checksums, would apply them with the other code, and its snapshot would end the check.
  */
 export class ReplayCheck {
   readonly #applications: Applications;
@@ -24,13 +27,18 @@ export class ReplayCheck {
   #journaled: Totals = [];
   #applied = 0;
   #appliedAtLastTick = 0;
+  #proofOf: ((slot: number) => JournalWrite) | undefined;
 
   constructor(applications: Applications) {
     this.#applications = applications;
   }
 
-  /** Reads the checksums of the node's last run, which the slots that follow the loaded state must reproduce. */
-  begin(journal: JournalView): void {
+  /**
+   * Reads the checksums of the node's last run, which the slots that follow the loaded state must reproduce.
+   * @param proofOf Returns a record to journal with the checksums, by which the protocol recognizes the slots as decided.
+   */
+  begin(journal: JournalView, proofOf?: (slot: number) => JournalWrite): void {
+    this.#proofOf = proofOf;
     this.#journaled = this.#totals();
     const record = journal.get(CHECKSUMS);
     if (record === undefined) return;
@@ -42,6 +50,11 @@ export class ReplayCheck {
   /** Whether the replay has not reached the checksums yet. Until then, its results may be wrong, and must not be saved. */
   get isPending(): boolean {
     return this.#expected !== undefined;
+  }
+
+  /** The slot that the replay has to reach, or 0. The node has applied it before, so it is committed. */
+  get pendingSlot(): number {
+    return this.#expected?.[0] ?? 0;
   }
 
   /** Continues from a loaded state. A snapshot replaces the results of the replay, and so ends the check. */
@@ -69,8 +82,10 @@ export class ReplayCheck {
     const totals = this.#totals();
     if (totals.every(([, total], index) => total === this.#journaled[index]?.[1])) return NO_WRITES;
     this.#journaled = totals;
+    const value = pack([this.#applied, digests.totals.since, totals] satisfies Checksums);
     return [
-      { key: CHECKSUMS, value: pack([this.#applied, digests.totals.since, totals] satisfies Checksums) },
+      { key: CHECKSUMS, value },
+      ...(this.#proofOf === undefined ? [] : [this.#proofOf(this.#applied)]),
     ];
   }
 

@@ -2,7 +2,7 @@ import { type LoadProgram, loadProgram } from '../../../../actors/core/program.t
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import type { NetworkSettings } from '../../../../actors/hosts/simulated/settings.ts';
-import type { SynodError } from '../../../../actors/support/errors.ts';
+import { NodeRefusesError, type SynodError } from '../../../../actors/support/errors.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
@@ -139,7 +139,11 @@ export class Releases implements AsyncDisposable {
 
   async start(release: Release, nodes: readonly number[] = this.cluster.nodes): Promise<void> {
     for (const node of nodes) this.releases.set(String(node), release);
-    await this.drive(Promise.all(nodes.map((node) => this.cluster.restart(node))));
+    const noteRefusal = (error: unknown): void => {
+      if (!(error instanceof NodeRefusesError)) throw error;
+      this.stops.push(error);
+    };
+    await this.drive(Promise.all(nodes.map((node) => this.cluster.restart(node).catch(noteRefusal))));
   }
 
   /** Closes and starts one node after the other. */

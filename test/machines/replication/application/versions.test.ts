@@ -97,6 +97,25 @@ for (const protocol of PROTOCOL_NAMES) {
         expect(await releases.balances()).to.deep.equal([credits]);
       });
 
+    it('refuses changed code without a version before a lagging node can apply the operations', async () => {
+      for (const seed of [1, 2, 3, 4]) {
+        await using releases = await Releases.start(protocol, '?1', { seed });
+        await releases.client();
+        await releases.close([2]);
+        for (let count = 0; count < 10; count++) {
+          await releases.credit();
+          await releases.wait(20);
+        }
+        await releases.kill([0, 1]);
+        await releases.start('?2');
+        await releases.wait(1000);
+        expect(codesOf(releases)).to.deep.equal(['SYNOD_REPLAY_DIFFERS', 'SYNOD_REPLAY_DIFFERS']);
+        await releases.close();
+        await releases.start('?1');
+        expect(await releases.balances()).to.deep.equal([10, 10, 10]);
+      }
+    });
+
     it('adopts the first version that opens data without one', async () => {
       await using releases = await Releases.start(protocol, '?1', UNSAVED);
       await releases.credit();
