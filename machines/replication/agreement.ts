@@ -85,7 +85,7 @@ export class Agreement {
   readonly #digests: ReplicaDigests;
   readonly #peers = new Map<string, Peer>();
   readonly #verdicts = new Map<string, Verdict>();
-  /** The stored verdicts about applications that this replica does not have. */
+  /** The stored disputes about applications that this replica does not have. */
   #otherVerdicts: readonly Verdict[] = [];
   readonly #suspected = new Set<string>();
   readonly #warned = new Set<string>();
@@ -115,8 +115,10 @@ export class Agreement {
     this.#suspected.clear();
     this.#warned.clear();
     this.#verdicts.clear();
+    // A replica stays outvoted without the application, because its snapshots still hold the application's data.
     for (const verdict of verdicts)
-      if (this.#find(verdict.application) !== undefined) this.#verdicts.set(verdict.application, verdict);
+      if (verdict.kind === 'outvoted' || this.#find(verdict.application) !== undefined)
+        this.#verdicts.set(verdict.application, verdict);
     this.#otherVerdicts = verdicts.filter(({ application }) => !this.#verdicts.has(application));
   }
 
@@ -391,7 +393,7 @@ export class Agreement {
   }
 
   #errorOf({ application, nodes: [node, other], index }: Difference): ReplicasDifferError {
-    const { version } = this.#find(application)!;
+    const version = this.#find(application)?.version;
     const relation = this.#peers.get(other)?.relations.get(application);
     const own: DifferingNode = [node, version];
     const theirs: DifferingNode = [other, relation === undefined ? version : relation.version];

@@ -16,6 +16,7 @@ interface Options {
   readonly nodes: readonly string[];
   readonly settings: object;
   readonly hasActors: boolean;
+  readonly withoutRed: ReadonlySet<string>;
 }
 
 export interface DifferingOptions {
@@ -31,8 +32,9 @@ export interface DifferingOptions {
 const VERDICT_MS = 1500;
 
 export const program: LoadProgram = (world, options) => {
-  const { protocol, nodes, settings, hasActors } = options as Options;
-  const faulty = hasActors ? [red, green, blue, faultyActors] : [red, green, blue];
+  const { protocol, nodes, settings, hasActors, withoutRed } = options as Options;
+  const sums = withoutRed.has(world.node) ? [green, blue] : [red, green, blue];
+  const faulty = hasActors ? [...sums, faultyActors] : sums;
   const copies = faulty.map(({ name, module }) => ({ name, module: `${module}?node=${world.node}` }));
   const applications = [{ name: counter.name, module: counter.module }, ...copies];
   return loadProgram(PROTOCOLS[protocol].program({ nodes, applications, settings }), world);
@@ -46,6 +48,8 @@ export class DifferingCluster implements AsyncDisposable {
   readonly warnings: string[] = [];
   /** The errors of the nodes that have stopped by themselves. */
   readonly stops: unknown[] = [];
+  /** The nodes that start without the application `red`. */
+  readonly withoutRed = new Set<string>();
   client!: Client;
 
   static async start(protocol: ProtocolName, options: DifferingOptions = {}): Promise<DifferingCluster> {
@@ -63,6 +67,7 @@ export class DifferingCluster implements AsyncDisposable {
     this.world = new SimulatedHost({
       nodes,
       program: { module: import.meta.url, options: { protocol, nodes, settings, hasActors } },
+      sharedOptions: { withoutRed: this.withoutRed },
       seed,
       network,
     });

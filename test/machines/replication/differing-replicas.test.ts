@@ -102,6 +102,24 @@ for (const protocol of ['raft', 'paxos'] as const) {
       expect([await test.read(red, 0), await test.read(red, 1)]).to.deep.equal([6, 6]);
     });
 
+    it('is no source of a snapshot after a restart without the application', async () => {
+      await using test = await start({ settings: SHORT_LOG[protocol] });
+      await test.spoil([2]);
+      await test.crash(2);
+      test.withoutRed.add('2');
+      await test.restart(2);
+      await test.crash(1);
+      for (let count = 0; count < 5; count++) await test.add(green);
+      await test.wait();
+      await test.crash(0);
+      await test.restart(1);
+      await test.wait(5000);
+      await test.restart(0);
+      await test.wait(5000);
+      expect([await test.read(red, 0), await test.read(red, 1)]).to.deep.equal([1, 1]);
+      expect((await test.status()).nodes[2]).to.deep.include({ ready: false, differsIn: ['red'] });
+    });
+
     it('serves again after a rebuild, although applying the log would repeat the fault', async () => {
       await using test = await start();
       await test.spoil([2]);
