@@ -4,47 +4,103 @@ import { isSynodError } from '../../actors/support/errors.ts';
 const RETRY_MS_MIN = 25;
 const RETRY_MS_MAX = 500;
 
-/** Returns whether the cluster may still be running an older version than the caller's. */
-export function hasPrevious(application: object): boolean {
-  return 'previous' in application && application.previous !== undefined;
+/**
+ * Returns whether a call may succeed once the cluster switches from an older version to the caller's. That excludes a name
+ * that the caller's own `defineApplication` lacks.
+ */
+export function mayAwaitSwitch(application: object, kind: 'operations' | 'queries', call: unknown): boolean {
+  if (!('previous' in application) || application.previous === undefined) return false;
+  const handlers: unknown = Reflect.get(application, kind);
+  return handlers === undefined || Object.hasOwn(Object(handlers), Object(call).type);
 }
 
+interface Limits {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Makes the call with the time that remains, and rejects if the signal is aborted. */
+type Attempt<Result> = (timeoutMs: number) => Promise<Result>;
+
 /**
- * Repeats a call while the version in force does not know it, because a rolling deploy may still switch to a version that
- * does. A rejected attempt has no effect. The client waits, rather than the leader, because a held operation would also hold
- * all later operations of its session.
- *
- * @param attempt Makes the call with the time that remains, and rejects if the signal is aborted.
- * @throws the last rejection, if too little time remains for another attempt.
+ * Repeats calls that the version in force does not know, because a rolling deploy may still switch to a version that does. A
+ * rejected attempt has no effect. The client waits, rather than the leader, because a held operation would also hold all later
+ * operations of its session. The waiting calls of an application take turns, and so keep their order.
  */
-export async function awaitingSwitch<Result>(
-  clock: Clock,
-  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
-  attempt: (timeoutMs: number) => Promise<Result>,
-): Promise<Result> {
-  const deadlineMs = clock.now() + timeoutMs;
-  let remainingMs = timeoutMs;
-  for (let retryMs = RETRY_MS_MIN; ; retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
-    try {
-      return await attempt(remainingMs);
-    } catch (error) {
-      if (!isSynodError(error) || error.code !== 'SYNOD_UNKNOWN_OPERATION') throw error;
+export class SwitchWaits {
+  readonly #clock: Clock;
+  readonly #calls = new Set<Promise<unknown>>();
+  /** For each application, resolves once all its waiting calls have ended. */
+  readonly #turns = new Map<string, Promise<unknown>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves once the calls so far have ended. Undefined if there are none. */
+  get ended(): Promise<unknown> | undefined {
+    return this.#calls.size === 0 ? undefined : Promise.allSettled(this.#calls);
+  }
+
+  /** @throws the last rejection, if too little time remains for another attempt. */
+  call<Result>(application: string, limits: Limits, attempt: Attempt<Result>): Promise<Result> {
+    const deadlineMs = this.#clock.now() + limits.timeoutMs;
+    const call = attempt(limits.timeoutMs)
+      .catch((error: unknown) => {
+        if (!isUnknown(error)) throw error;
+        const turn = this.#turns.get(application);
+        const repeated = this.#repeat(error, turn, deadlineMs, limits.signal, attempt);
+        const ended = Promise.allSettled([turn, repeated]).then(() => {
+          if (this.#turns.get(application) === ended) this.#turns.delete(application);
+        });
+        this.#turns.set(application, ended);
+        return repeated;
+      })
+      .finally(() => this.#calls.delete(call));
+    this.#calls.add(call);
+    return call;
+  }
+
+  async #repeat<Result>(
+    firstError: unknown,
+    turn: Promise<unknown> | undefined,
+    deadlineMs: number,
+    signal: AbortSignal | undefined,
+    attempt: Attempt<Result>,
+  ): Promise<Result> {
+    const remainingMs = (): number => Math.max(0, deadlineMs - this.#clock.now());
+    let error = firstError;
+    if (turn !== undefined) await this.#wait(remainingMs(), signal, turn);
+    for (let retryMs = RETRY_MS_MIN; ; retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
       // An attempt that timed out would leave the caller in doubt about its outcome.
-      if (deadlineMs - clock.now() < 2 * retryMs) throw error;
+      if (remainingMs() < 2 * retryMs) throw error;
+      const hasJustWaited = turn !== undefined && error === firstError;
+      if (!hasJustWaited) await this.#wait(retryMs, signal);
+      try {
+        return await attempt(remainingMs());
+      } catch (next) {
+        if (!isUnknown(next)) throw next;
+        error = next;
+      }
     }
-    await pauseUnlessAborted(clock, retryMs, signal);
-    remainingMs = Math.max(0, deadlineMs - clock.now());
+  }
+
+  /** Waits for `ms`, unless the signal is aborted or the turn comes first. */
+  #wait(ms: number, signal: AbortSignal | undefined, turn?: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancel?.();
+        signal?.removeEventListener('abort', end);
+        resolve();
+      };
+      const delayMs = signal?.aborted ? 0 : ms;
+      const cancel = Number.isFinite(delayMs) ? this.#clock.after(delayMs, end) : undefined;
+      signal?.addEventListener('abort', end);
+      void turn?.then(end);
+    });
   }
 }
 
-function pauseUnlessAborted(clock: Clock, ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const cancel = clock.after(signal?.aborted ? 0 : ms, end);
-    signal?.addEventListener('abort', end);
-  });
+function isUnknown(error: unknown): boolean {
+  return isSynodError(error) && error.code === 'SYNOD_UNKNOWN_OPERATION';
 }

@@ -3,7 +3,7 @@ import type { Application } from '../../machines/replication/application/applica
 import type { Follow, Followed, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
 import { TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
-import { awaitingSwitch, hasPrevious } from './await-switch.ts';
+import { mayAwaitSwitch, SwitchWaits } from './await-switch.ts';
 import { BaseClient, type BaseClientDependencies } from './base-client.ts';
 import { abortError, type CallKind, kindOf } from './call-group.ts';
 import {
@@ -66,6 +66,7 @@ const APPLICATION = required({
  */
 export class Client extends BaseClient {
   readonly #gateway: Gateway;
+  readonly #switchWaits: Readonly<Record<'operations' | 'queries', SwitchWaits>>;
   readonly #session: Session;
   #lastOperation: CallKind | undefined;
   #lastQuery: CallKind | undefined;
@@ -92,6 +93,10 @@ export class Client extends BaseClient {
     super(name, gateway, options);
     const { unanswered } = options;
     this.#gateway = gateway;
+    this.#switchWaits = {
+      operations: new SwitchWaits(gateway.clock),
+      queries: new SwitchWaits(gateway.clock),
+    };
     this.#session = new Session(name, gateway, this.inFlightMax, unanswered);
     this.#queries = new Queries(name, gateway, unanswered);
     this.#requests = new Requests(gateway, name);
@@ -172,7 +177,8 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(EXECUTE_OPTIONS, options);
       application.check?.(operation);
-      if (hasPrevious(application)) return this.#executeAwaitingSwitch(application.name, operation, options);
+      if (mayAwaitSwitch(application, 'operations', operation))
+        return this.#executeAwaitingSwitch(application.name, operation, options);
       const { timeoutMs = this.timeoutMs, signal, idempotencyKey } = options ?? NO_OPTIONS;
       if (signal?.aborted) throw abortError(`an operation of ${application.name}`, signal, false);
       this.#lastOperation = kindOf(application, timeoutMs, this.#lastOperation, signal);
@@ -217,7 +223,8 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(QUERY_OPTIONS, options);
       application.checkQuery?.(query);
-      if (hasPrevious(application)) return this.#queryAwaitingSwitch(application.name, query, options);
+      if (mayAwaitSwitch(application, 'queries', query))
+        return this.#queryAwaitingSwitch(application.name, query, options);
       const {
         timeoutMs = this.timeoutMs,
         consistency = 'linearizable',
@@ -318,7 +325,7 @@ export class Client extends BaseClient {
 
   /** Resolves when this client has no operations in flight. */
   idle(): Promise<void> {
-    return this.#session.idle();
+    return this.#switchWaits.operations.ended?.then(() => this.idle()) ?? this.#session.idle();
   }
 
   protected endCalls(): void {
@@ -334,7 +341,7 @@ export class Client extends BaseClient {
   #executeAwaitingSwitch(name: string, operation: unknown, options?: ExecuteOptions): Promise<unknown> {
     const { copy } = plainInput(name, 'an operation', operation);
     const limits = { timeoutMs: options?.timeoutMs ?? this.timeoutMs, signal: options?.signal };
-    return awaitingSwitch(this.#gateway.clock, limits, (timeoutMs) =>
+    return this.#switchWaits.operations.call(name, limits, (timeoutMs) =>
       this.execute({ name }, copy, { ...options, timeoutMs }),
     );
   }
@@ -343,7 +350,7 @@ export class Client extends BaseClient {
     const { copy } = plainInput(name, 'a query', query);
     const application = { name } as Queried<unknown, Answer>;
     const limits = { timeoutMs: options?.timeoutMs ?? this.timeoutMs, signal: options?.signal };
-    return awaitingSwitch(this.#gateway.clock, limits, (timeoutMs) =>
+    return this.#switchWaits.queries.call(name, limits, (timeoutMs) =>
       this.query(application, copy, { ...options, timeoutMs }),
     );
   }

@@ -199,6 +199,21 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(await releases.drive(doubled)).to.equal(2);
     });
 
+    it('keeps the order of the operations that wait for a switch, and is not idle meanwhile', async () => {
+      await using releases = await Releases.start(protocol, '1');
+      const client = await releases.client();
+      await releases.credit();
+      const doubled: Promise<number>[] = [];
+      for (const id of 'abcde') {
+        doubled.push(client.execute(accountOf('2 1'), ['double', id], { timeoutMs: 60_000 }));
+        await releases.wait(130);
+      }
+      const whenIdle = client.idle().then(() => client.query(accountOf('2 1'), null));
+      await releases.roll('2 1', [0, 1, 2]);
+      expect(await releases.drive(Promise.all(doubled))).to.deep.equal([2, 4, 8, 16, 32]);
+      expect(await releases.drive(whenIdle)).to.include({ balance: 32 });
+    });
+
     it('ends the wait for a switch as soon as the signal is aborted, and leaves the key unused', async () => {
       await using releases = await Releases.start(protocol, '1');
       const client = await releases.client();
