@@ -36,7 +36,10 @@ export interface ApplicationDefinition<Operations, Queries> {
 export interface DefinedApplication<Operations, Queries>
   extends Application<CallOf<Operations>, ResultOf<Operations>, CallOf<Queries>, ResultOf<Queries>> {
   readonly version: string;
-  /** The functions of the operations. The next version can spread them into its own. */
+  /**
+   * The functions of the operations. The next version can spread them into its own if both use the same `Values`. So add new
+   * keys to that shared type, because a `scan` in an older function can yield them too.
+   */
   readonly operations: Operations;
   /** The functions of the queries. */
   readonly queries: Queries;
