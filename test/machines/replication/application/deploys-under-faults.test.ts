@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { seededRandom } from '../../../../actors/core/world.ts';
+import { isSynodError } from '../../../../actors/support/errors.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { seeds } from '../../../seeds.ts';
@@ -13,7 +14,8 @@ const NETWORK = { lossProbability: 0.02, duplicateProbability: 0.02, reorderProb
 
 /**
  * Deploys and rolls back at random moments, with kills, closes and cut links, while clients write. Many of these deploys
- * are mistakes, at which nodes may refuse to run. Returns the acknowledged results that a node has changed or lost.
+ * are mistakes, at which nodes may refuse to run. Returns the acknowledged results that a node has changed or lost,
+ * or the error of a node that withholds its results because they differ from those of the others.
  */
 async function changedResults(protocol: ProtocolName, seed: number): Promise<string[]> {
   const random = seededRandom(seed);
@@ -48,7 +50,14 @@ async function changedResults(protocol: ProtocolName, seed: number): Promise<str
   await releases.start(COMPLETE);
   await drive(Promise.all(calls));
   expect(releases.stops.filter(({ code }) => code !== 'SYNOD_VERSION_MISSING')).to.deep.equal([]);
-  return (await releases.data()).flatMap((data, node) =>
+  let replicas: Record<string, number>[];
+  try {
+    replicas = await releases.data();
+  } catch (error) {
+    if (!isSynodError(error) || error.code !== 'SYNOD_REPLICAS_DIFFER') throw error;
+    return [`seed ${seed}: ${error.message}`];
+  }
+  return replicas.flatMap((data, node) =>
     [...acknowledged]
       .filter(([id, result]) => data[id] !== result)
       .map(([id, result]) => `seed ${seed}: ${id} returned ${result}, but node ${node} has ${data[id]}`),
