@@ -1,5 +1,6 @@
 import { eventualProgram } from '../../machines/eventual/program.ts';
-import type { ApplicationReference } from '../../machines/replication/application/load-applications.ts';
+import type { Application } from '../../machines/replication/application/application.ts';
+import { versionsOf } from '../../machines/replication/versions/application-versions.ts';
 import { settingsBetweenHosts } from './network/multi-host-settings.ts';
 import { PROTOCOLS, type ProtocolName } from './protocols.ts';
 import type { GroupOptions } from './start-on-threads.ts';
@@ -12,7 +13,7 @@ type ProtocolChoice = { readonly settings?: object } & (
   | { readonly protocol: 'eventual' }
   | {
       readonly protocol: ProtocolName;
-      readonly application: ApplicationReference | readonly ApplicationReference[];
+      readonly application: Application | readonly Application[];
       readonly journal?: string;
     }
 );
@@ -51,7 +52,11 @@ export function planOf(
   const applications = [choice.application].flat();
   const program = PROTOCOLS[choice.protocol].program({
     nodes,
-    applications: applications.map(({ name, module, version = null }) => ({ name, module, version })),
+    applications: applications.map((one) => ({
+      name: one.name,
+      module: one.module,
+      versions: versionsOf(one),
+    })),
     ...(settings === undefined ? {} : { settings }),
   });
   // Small heaps are enough when replicas keep their records off the heap and their logs on disk.

@@ -1,14 +1,15 @@
-import { SynodError } from '../../../actors/support/errors.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
-import { type Version, withoutPrevious } from '../versions/application-versions.ts';
+import { type Version, versionsOf, withoutPrevious } from '../versions/application-versions.ts';
 import type { Application } from './application.ts';
 
 /** Identifies an application by module and name, so that a node's thread can load it. */
 export interface ApplicationReference {
   readonly name: string;
   readonly module: string;
-  /** Selects the application if the module exports several versions of it. */
-  readonly version?: Version | undefined;
+  /** The versions that the export must have, newest first. They also select it if the module exports several. */
+  readonly versions?: readonly Version[];
   /**
    * Plain data for a module that builds its application from options. Such a module exports a factory named
    * `application`.
@@ -22,25 +23,41 @@ export type LoadApplication = (options: unknown) => Promise<Application>;
 /**
  * Loads applications from their modules.
  * @throws SynodError `SYNOD_UNKNOWN_APPLICATION` if a module does not export the named application.
+ * @throws BadOptionError if no such export has the expected versions.
  */
 export async function loadApplications(references: readonly ApplicationReference[]): Promise<Application[]> {
   return Promise.all(
-    references.map(async ({ name, module, version, options }) => {
+    references.map(async ({ name, module, versions, options }) => {
       const exported = await importModule(module);
       if (options !== undefined) return (exported.application as LoadApplication)(options);
       const named = Object.values(exported)
         .filter(isApplication)
         .filter((application) => application.name === name);
-      const matching =
-        version === undefined ? undefined : named.find((one) => (one.version ?? null) === version);
-      const application = matching ?? withoutPrevious(named)[0];
-      if (application !== undefined) return application;
-      throw new SynodError(
-        'SYNOD_UNKNOWN_APPLICATION',
-        `${module} exports no application named "${name}": set its \`module\` to import.meta.url of the module that exports it`,
+      const [newest] = withoutPrevious(named);
+      if (newest === undefined)
+        throw new SynodError(
+          'SYNOD_UNKNOWN_APPLICATION',
+          `${module} exports no application named "${name}": set its \`module\` to import.meta.url of the module that exports it`,
+        );
+      if (versions === undefined) return newest;
+      const matching = named.find((one) => isDeepStrictEqual(versionsOf(one), versions));
+      if (matching !== undefined) return matching;
+      throw new BadOptionError(
+        'application.module',
+        module,
+        '',
+        `application.module: the given application "${name}" has ${describe(versions)}, but the nodes load it from ` +
+          `${module}, where it has ${describe(versionsOf(newest))}. Export the given application, and set its ` +
+          '`module` to import.meta.url of the module that exports it. A copy made with `...` keeps the `module` of the original',
       );
     }),
   );
+}
+
+function describe(versions: readonly Version[]): string {
+  return versions
+    .map((version) => (version === null ? 'no version' : `version "${version}"`))
+    .join(' and a `previous` with ');
 }
 
 function isApplication(value: unknown): value is Application {

@@ -21,6 +21,11 @@ export function lineageOf(application: Application): Application[] {
     : [application, ...lineageOf(application.previous)];
 }
 
+/** Returns the version of an application, followed by those of its `previous` ones. */
+export function versionsOf(application: Application): Version[] {
+  return lineageOf(application).map(({ version }) => version ?? null);
+}
+
 /** Omits the applications that are only listed because they are the `previous` of another one, as in a module's exports. */
 export function withoutPrevious(applications: readonly Application[]): Application[] {
   const older = new Set(applications.flatMap((application) => lineageOf(application).slice(1)));

@@ -264,3 +264,19 @@ describe('state.position', () => {
     expect(applyAll(next, 1, [STAMP], session).results).to.deep.equal([3]);
   });
 });
+
+describe('an application whose module exports other versions', () => {
+  const copies: Record<string, Application> = {
+    'version "2" and a `previous` with version "1"': { ...stock, version: '2', previous: stock },
+    'version "1" and a `previous` with version "2"': { ...stock, previous: { ...stock, version: '2' } },
+    'no version': { ...stock, version: undefined },
+  };
+  for (const protocol of ['raft', 'paxos'] as const)
+    for (const [versions, application] of Object.entries(copies))
+      it(`does not start with ${protocol} if the given object has ${versions}`, async () => {
+        const error = await rejectionOf(started(protocol, 1, { application }));
+        expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
+        expect(error.message).to.include(`has ${versions}, but the nodes load it from ${stock.module}`);
+        expect(error.message).to.include('set its `module` to import.meta.url');
+      });
+});
