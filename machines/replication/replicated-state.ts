@@ -14,7 +14,14 @@ import { FORMAT, formatOf } from './primary/journal-operations.ts';
 import type { ReplicaDigests } from './replica-digests.ts';
 import { bytesOf } from './sessions/batch.ts';
 import type { Outcome } from './sessions/client-messages.ts';
-import { type Chunk, type ChunkNumbers, decodeChunk, OFFSET_MIN, scanChunk } from './sessions/command.ts';
+import {
+  type Chunk,
+  type ChunkNumbers,
+  decodeChunk,
+  decodeIfOperations,
+  isLegacySession,
+  scanChunk,
+} from './sessions/command.ts';
 import { DISCARDED, resultOf, SessionTable } from './sessions/session-table.ts';
 import type { ReplicaSettings } from './settings.ts';
 import { arrivingRecords } from './snapshots/make-room.ts';
@@ -165,7 +172,9 @@ export class ReplicatedState {
   blockerOf(chunks: readonly Uint8Array[]): string | undefined {
     const { missing } = this.code;
     if (missing.length === 0) return undefined;
-    return missing.find((name) => chunks.some((chunk) => this.known.hasAny(chunk, [name])));
+    return missing.find((name) =>
+      chunks.some((chunk) => this.known.hasAny(chunk, [name]) && !this.#mayAdopt(name, chunk)),
+    );
   }
 
   /** The versions in force, and the code that this replica has for them. */
@@ -397,6 +406,14 @@ export class ReplicatedState {
     return this.#flushing.at(-1)?.applied ?? this.#durable;
   }
 
+  /** Returns whether a chunk's operations may adopt a version that was not in force for them. */
+  #mayAdopt(application: string, chunk: Uint8Array): boolean {
+    if (this.code.inForce(application) !== null) return false;
+    if (this.replayCheck.covers(application)) return true;
+    const session = decodeIfOperations(chunk)?.session;
+    return session === undefined || isLegacySession(session);
+  }
+
   #endSlot(): void {
     this.digests.endSlot(this.#applied);
     for (const name of this.#programs) this.#raiseFormat?.(formatOf(this.reader(name).get(FORMAT)));
@@ -411,9 +428,10 @@ export class ReplicatedState {
     const scanned = scanChunk(bytes);
     if (scanned !== undefined) {
       const { application, reader, starts } = scanned;
+      const isLegacy = isLegacySession(scanned.session);
       const apply = (position: number) => {
         reader.position = starts[position]!;
-        return this.#applications.apply(this.#applied, application, reader.value());
+        return this.#applications.apply(this.#applied, isLegacy, application, reader.value());
       };
       return this.#applyOperations(scanned, starts.length, apply, (position) =>
         this.#applications.putFrom(scanned, position),
@@ -430,7 +448,7 @@ export class ReplicatedState {
     if (chunk.kind === 'operations') {
       const { operations } = chunk;
       return this.#applyOperations(chunk, operations.length, (position) =>
-        this.#applications.apply(this.#applied, ...operations[position]!),
+        this.#applications.apply(this.#applied, isLegacySession(chunk.session), ...operations[position]!),
       );
     }
     if (chunk.kind === 'barrier') return chunk;
@@ -481,7 +499,7 @@ export class ReplicatedState {
    */
   #expireSetBack(session: number): Outcome {
     // A session without an offset stays open, because its log entries must keep the effect that they had when first applied.
-    if (session >= OFFSET_MIN) this.#sessions.close(session);
+    if (!isLegacySession(session)) this.#sessions.close(session);
     return { kind: 'expired', session };
   }
 

@@ -11,7 +11,7 @@ import type { ScannedChunk } from '../sessions/command.ts';
 import type { KeyClaim } from '../sessions/key-claim.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
 import type { DeferredRange, StateHeader } from '../state-records.ts';
-import { ApplicationVersions } from '../versions/application-versions.ts';
+import { ApplicationVersions, type Version } from '../versions/application-versions.ts';
 import { VersionMissingError } from '../versions/errors.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
@@ -162,11 +162,12 @@ export class Applications {
    * all replicas again after each restart.
    *
    * An operation of an application that this replica lacks is deferred, so its result is unknown.
+   * @param isLegacy Whether the operation is of a legacy session, so that an earlier release may have applied it.
    */
-  apply(slot: number, name: string, operation: unknown, claim?: KeyClaim): unknown {
+  apply(slot: number, isLegacy: boolean, name: string, operation: unknown, claim?: KeyClaim): unknown {
     const running = this.#running.get(name);
-    if (running === undefined) return this.#defer(slot, name, operation, claim);
-    if (claim !== undefined) return this.#applyOnce(slot, name, operation, claim);
+    if (running === undefined) return this.#defer(slot, isLegacy, name, operation, claim);
+    if (claim !== undefined) return this.#applyOnce(slot, isLegacy, name, operation, claim);
     const { application, store, digest } = running;
     let result: unknown;
     try {
@@ -197,14 +198,12 @@ export class Applications {
     const name = this.#replaying;
     if (name === undefined) throw new Error('no deferred operation is left to replay');
     const slot = this.#deferred.firstSlot(name)!;
-    const version = this.#deferred.firstVersion(name);
     const operations = this.#deferred.take(name, slot);
     if (!this.#isDiscarded(name, slot)) {
-      const code = this.code.codeFor(name, version);
-      if (code === undefined)
-        throw new VersionMissingError(name, version, this.code.statusOf(name).available, 'deferred');
-      this.#use(code);
-      for (const [, operation, , claim] of operations) this.apply(slot, name, unpack(operation), claim);
+      for (const [, operation, version, claim] of operations) {
+        this.#use(this.#codeForDeferred(name, version));
+        this.apply(slot, version === undefined, name, unpack(operation), claim);
+      }
       this.digests.of(name).endSlot(slot);
     }
     this.#replaying = this.#nextToReplay();
@@ -258,8 +257,21 @@ export class Applications {
   }
 
   #useVersionsInForce(): void {
-    for (const newest of this.#applications)
-      this.#use(this.code.codeFor(newest.name, this.code.inForce(newest.name)) ?? newest);
+    for (const newest of this.#applications) {
+      const { name } = newest;
+      const version = this.code.inForce(name);
+      this.#use(
+        version === null ? this.code.adoptingCode(name) : (this.code.codeFor(name, version) ?? newest),
+      );
+    }
+  }
+
+  /** @throws VersionMissingError */
+  #codeForDeferred(name: string, version: Version | undefined): Application {
+    if (version === undefined) return this.code.adoptingCode(name);
+    const code = this.code.codeFor(name, version);
+    if (code !== undefined) return code;
+    throw new VersionMissingError(name, version, this.code.statusOf(name).available, 'deferred');
   }
 
   #use(application: Application): void {
@@ -275,18 +287,25 @@ export class Applications {
   }
 
   /** A method of its own, because a closure in {@link apply} would cost every operation an allocation. */
-  #applyOnce(slot: number, name: string, operation: unknown, claim: KeyClaim): unknown {
-    return this.#keys.applyOnce(name, slot, claim, () => this.apply(slot, name, operation));
+  #applyOnce(slot: number, isLegacy: boolean, name: string, operation: unknown, claim: KeyClaim): unknown {
+    return this.#keys.applyOnce(name, slot, claim, () => this.apply(slot, isLegacy, name, operation));
   }
 
-  #defer(slot: number, name: string, operation: unknown, claim?: KeyClaim): Refusal | FailedOperation {
+  #defer(
+    slot: number,
+    isLegacy: boolean,
+    name: string,
+    operation: unknown,
+    claim?: KeyClaim,
+  ): Refusal | FailedOperation {
     if (name === DISPUTED) {
       const { code, message } = new DisputedOperationError(textOf(operation));
       return new FailedOperation(code, message);
     }
     // The leader gives an operation an invalid name to reject it.
     if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
-    this.#deferred.add(name, slot, operation, this.code.inForce(name), claim);
+    const version = this.code.inForce(name);
+    this.#deferred.add(name, slot, operation, isLegacy && version === null ? undefined : version, claim);
     this.#absent.add(name);
     return DISCARDED;
   }

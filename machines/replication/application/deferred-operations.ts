@@ -18,9 +18,14 @@ const NUMBER_DIGITS = 16;
 
 /**
  * The operation is encoded on its own, because it may be nested as deeply as a whole record. The version is the one that was
- * in force in the slot, if any.
+ * in force in the slot. It is undefined instead of null for an operation of a legacy session.
  */
-type DeferredRecord = readonly [slot: number, operation: Uint8Array, version?: Version, claim?: KeyClaim];
+type DeferredRecord = readonly [
+  slot: number,
+  operation: Uint8Array,
+  version?: Version | undefined,
+  claim?: KeyClaim,
+];
 
 /** The numbers of an application's records. `first` is always less than `end`. */
 interface Queue {
@@ -55,7 +60,7 @@ export class DeferredOperations {
     application: string,
     slot: number,
     operation: unknown,
-    version: Version = null,
+    version: Version | undefined,
     claim?: KeyClaim,
   ): void {
     const queue = this.#queues.get(application) ?? { first: 0, end: 0 };
@@ -68,11 +73,6 @@ export class DeferredOperations {
   /** Returns the slot of the application's oldest operation, if it has one. */
   firstSlot(application: string): number | undefined {
     return this.#first(application)?.[0];
-  }
-
-  /** Returns the version that was in force in the slot that {@link firstSlot} returns. */
-  firstVersion(application: string): Version {
-    return this.#first(application)?.[2] ?? null;
   }
 
   /** Removes and returns the application's records of the slot that {@link firstSlot} returns. */

@@ -94,6 +94,14 @@ export function newOpenChunk(nonce: string, random: Pick<Random, 'integer'>): Op
   return { kind: 'open', nonce, offset: random.integer(OFFSET_MIN, OFFSET_MAX) };
 }
 
+/**
+ * Returns whether a client of 0.5.0 or an earlier release has opened a session. Such a release cannot have applied the
+ * operations of any other session, because its nodes do not connect to newer clients.
+ */
+export function isLegacySession(session: number): boolean {
+  return session < OFFSET_MIN;
+}
+
 /** @throws BadChunkError if {@link decodeChunk} would reject the chunk. */
 export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
   if (chunk.kind === 'open') {

@@ -73,7 +73,7 @@ export class ApplicationVersions {
     return this.#awaited;
   }
 
-  /** Those of {@link awaited} for which no code may stand in. The node cannot apply their operations. */
+  /** Those of {@link awaited} for which {@link codeFor} has no code. */
   get missing(): readonly string[] {
     return this.#missing;
   }
@@ -105,9 +105,15 @@ export class ApplicationVersions {
     const lineage = this.#lineages.get(application)!;
     const exact = lineage.find((code) => (code.version ?? null) === version);
     if (exact !== undefined) return exact;
-    if (this.isOverridden(application)) return lineage[0];
-    // Data without a version adopts the first one that opens it. Only `ReplayCheck` can tell whether that is right.
-    return version === null ? lineage.at(-1) : undefined;
+    return this.isOverridden(application) ? lineage[0] : undefined;
+  }
+
+  /**
+   * Returns the code for operations without a version that may adopt the node's oldest one. Those of a legacy session may,
+   * because their release has not recorded its version. Any others may only if `ReplayCheck` verifies their results.
+   */
+  adoptingCode(application: string): Application {
+    return this.codeFor(application, null) ?? this.#lineages.get(application)!.at(-1)!;
   }
 
   /** Notes a switch, which takes effect after its slot. All operations of a slot therefore have the same version. */

@@ -57,6 +57,11 @@ export class ReplayCheck {
     return this.#expected?.[0] ?? 0;
   }
 
+  /** Returns whether a checksum will verify the application's results in the next slot. */
+  covers(application: string): boolean {
+    return this.#expected?.[2].some(([name]) => name === application) ?? false;
+  }
+
   /** Continues from a loaded state. A snapshot replaces the results of the replay, and so ends the check. */
   skipTo(applied: number): void {
     this.#applied = applied;

@@ -1,5 +1,9 @@
 import { expect } from 'chai';
+import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
+import type { Application } from '../../../../machines/replication/application/application.ts';
+import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
 import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
+import { addChunk, applyNext, counter, openChunk } from '../counter.ts';
 import { accountOf, Releases } from './releases.ts';
 
 /** No store is written unless something asks for it. */
@@ -116,9 +120,34 @@ for (const protocol of PROTOCOL_NAMES) {
       }
     });
 
-    it('adopts the first version that opens data without one', async () => {
+    it('refuses a first version for unsaved operations that no checksum covers', async () => {
       await using releases = await Releases.start(protocol, '?1', UNSAVED);
       await releases.credit();
+      await releases.kill();
+      await releases.start('2');
+      await releases.wait(5000);
+      expect(codesOf(releases)).to.include('SYNOD_VERSION_MISSING');
+      await releases.kill();
+      await releases.start('2 ?1');
+      expect(await releases.balances()).to.deep.equal([1, 1, 1]);
+    });
+
+    it('sends the results of code without a version to a node that has missed the last decision', async () => {
+      for (const seed of [2, 3]) {
+        await using releases = await Releases.start(protocol, '?1', { ...UNSAVED, seed });
+        await releases.credit();
+        await releases.kill([2]);
+        await releases.close([0, 1]);
+        await releases.start('2');
+        await releases.wait(1000);
+        expect(await releases.balances()).to.deep.equal([1, 1, 1]);
+      }
+    });
+
+    it('adopts a first version for unsaved operations if it reproduces their checksum', async () => {
+      await using releases = await Releases.start(protocol, '?1', UNSAVED);
+      await releases.credit();
+      await releases.wait(300);
       await releases.kill();
       await releases.start('1');
       expect(await releases.credit()).to.equal(2);
@@ -240,6 +269,17 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(await releases.credit()).to.equal(1);
     });
 
+    it('does not apply deferred operations of code without a version with a version', async () => {
+      await using releases = await Releases.start(protocol, '?1');
+      await releases.roll('none', [2]);
+      await releases.credit();
+      await releases.roll('2 ?1', [0, 1]);
+      await releases.roll('2', [2]);
+      expect(codesOf(releases)).to.deep.equal(['SYNOD_VERSION_MISSING']);
+      await releases.start('2 ?1', [2]);
+      expect(await releases.balances()).to.deep.equal([1, 1, 1]);
+    });
+
     it('applies each deferred operation with the version of its time', async () => {
       await using releases = await Releases.start(protocol, '1');
       await releases.roll('none', [2]);
@@ -255,6 +295,28 @@ for (const protocol of PROTOCOL_NAMES) {
     });
   });
 }
+
+describe('the operations of a client of 0.5.0', () => {
+  const versioned = [{ ...counter, version: '1' }] as Application[];
+  const addition = addChunk(1, 1, [['a', 1]]);
+
+  it('adopt the first version if they are in the log', () => {
+    const state = new ReplicatedState(new MemoryJournal(), versioned);
+    applyNext(state, openChunk());
+    expect(state.blockerOf([addition])).to.equal(undefined);
+    expect(applyNext(state, addition)[0]).to.deep.include({ results: [1] });
+  });
+
+  it('adopt the first version if they are deferred', () => {
+    const journal = new MemoryJournal();
+    const without = new ReplicatedState(journal, []);
+    applyNext(without, openChunk(), addition);
+    journal.commit(without.takeDirty()!, () => {});
+    const state = new ReplicatedState(journal, versioned);
+    state.replayNext();
+    expect(state.query('counter', '')).to.deep.equal([['a', 1]]);
+  });
+});
 
 describe('a new member of a cluster that has switched versions', () => {
   it('needs only the version in force', async () => {
