@@ -42,5 +42,7 @@ export const actions = {
 
 /** Returns whether the replay must pause, so that the unwritten changes do not fill the memory. */
 function waitsForStore({ state, settings }: ReplicaContext): boolean {
+  // These changes cannot be written yet. They did fit in memory before the node was killed.
+  if (state.replayCheck.isCheckingDeferred) return false;
   return state.dirtyBytes > settings.writeBehindBytes || state.flushing.length > 1;
 }

@@ -200,9 +200,11 @@ export class ReplicatedState {
 
   /** Replays the deferred operations of one slot, and returns their number. The applied index does not change. */
   replayNext(): number {
+    const application = this.#applications.replaying!;
     const count = this.#applications.replayNext();
     this.#hasReplayed = true;
     this.#endSlot();
+    this.replayCheck.endDeferredSlot(application);
     return count;
   }
 
@@ -308,6 +310,7 @@ export class ReplicatedState {
   /** Whether another transaction may begin. */
   get mayTake(): boolean {
     if (this.replayCheck.isPending && this.untakenSlots > 0) return false;
+    if (this.replayCheck.isCheckingDeferred) return false;
     return this.isDirty && !this.isTaking && this.#flushing.length < TRANSACTIONS_MAX && !this.#switching;
   }
 

@@ -110,6 +110,17 @@ export class Applications {
     return this.#replaying !== undefined;
   }
 
+  /** The application whose operations {@link replayNext} replays. */
+  get replaying(): string | undefined {
+    return this.#replaying;
+  }
+
+  /** Returns whether the application's deferred operations begin at or before `slot`, with one that is not to be discarded. */
+  hasDeferred(application: string, slot: number): boolean {
+    const first = this.#deferred.firstSlot(application);
+    return first !== undefined && first <= slot && !this.#isDiscarded(application, first);
+  }
+
   /** The approximate size of the changes that are not part of a transaction yet. */
   get dirtyBytes(): number {
     let bytes = this.#deferred.store?.dirtyBytes ?? 0;

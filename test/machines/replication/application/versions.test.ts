@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
+import { encodeChunk } from '../../../../machines/replication/sessions/command.ts';
 import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
 import { addChunk, applyNext, counter, openChunk } from '../counter.ts';
 import { accountOf, Releases } from './releases.ts';
@@ -100,6 +101,21 @@ for (const protocol of PROTOCOL_NAMES) {
         await releases.start('?1');
         expect(await releases.balances()).to.deep.equal([credits]);
       });
+
+    it('refuses changed code without a version after the unsaved operations were deferred', async () => {
+      await using releases = await Releases.start(protocol, '?1', { ...UNSAVED, nodes: 1 });
+      for (let count = 0; count < 100; count++) await releases.credit();
+      await releases.kill();
+      await releases.start('none');
+      await releases.wait(1000);
+      await releases.close();
+      releases.settings.writeBehindBytes = 1;
+      await releases.start('?2');
+      await releases.wait(1000);
+      expect(codesOf(releases)).to.deep.equal(['SYNOD_REPLAY_DIFFERS']);
+      await releases.start('?1');
+      expect(await releases.balances()).to.deep.equal([100]);
+    });
 
     it('refuses changed code without a version before a lagging node can apply the operations', async () => {
       for (const seed of [1, 2, 3, 4]) {
@@ -315,6 +331,29 @@ describe('the operations of a client of 0.5.0', () => {
     const state = new ReplicatedState(journal, versioned);
     state.replayNext();
     expect(state.query('counter', '')).to.deep.equal([['a', 1]]);
+  });
+});
+
+describe('the checksum of an application that a node lacks', () => {
+  it("is kept when the node journals another application's", () => {
+    const [store, journal] = [new MemoryJournal(), new MemoryJournal()];
+    const start = (application: unknown): ReplicatedState => {
+      const state = new ReplicatedState(store, [application as Application]);
+      state.replayCheck.begin(journal);
+      return state;
+    };
+    const operations = [['account', ['credit', 'id']]] as const;
+    const credit = encodeChunk({ kind: 'operations', session: 1, first: 1, acknowledged: 0, operations });
+    const killed = start(accountOf('?1'));
+    applyNext(killed, openChunk(), credit);
+    journal.commit(killed.replayCheck.takeWrites(), () => {});
+    const without = start(counter);
+    applyNext(without, openChunk(), credit);
+    applyNext(without, addChunk(1, 2, [['a', 1]]));
+    journal.commit(without.replayCheck.takeWrites(), () => {});
+    store.commit(without.takeDirty()!, () => {});
+    expect(() => start(accountOf('?2')).replayNext()).to.throw('gave other results');
+    expect(start(accountOf('?1')).replayNext()).to.equal(1);
   });
 });
 
