@@ -3,6 +3,7 @@ import { checksumOf } from '../../actors/encoding/checksum.ts';
 import { pack } from '../../actors/encoding/codec.ts';
 import type { Span } from '../../actors/encoding/span.ts';
 import type { Packable } from '../../actors/storage/cache/record-payload.ts';
+import type { FailedOperation } from '../shared/refusal.ts';
 
 /**
  * The number of recent slots whose totals a replica keeps, so that it can compare itself with a replica that
@@ -60,6 +61,15 @@ export class ChangeDigest {
   noteResult(result: unknown): void {
     if (typeof result === 'boolean') this.#note(result ? TRUE : FALSE, 0);
     else this.#note(PACKED, crc32(pack(result)));
+  }
+
+  /**
+   * Records a failure without its message, which may contain a path or depend on the Node.js version.
+   * @param isLegacy Whether another node may have applied the operation with a release that did not record rejections.
+   */
+  noteFailure({ code, rejection }: FailedOperation, isLegacy: boolean): void {
+    this.noteResult({ refused: code });
+    if (rejection !== undefined && !isLegacy) this.noteResult([rejection.code, rejection.data]);
   }
 
   endSlot(index: number): void {

@@ -417,6 +417,11 @@ export class ReplicatedState {
     return session === undefined || isLegacySession(session);
   }
 
+  /** Returns whether 0.5.0 or an earlier release may have applied an operation. None of them has seen a switch. */
+  #isLegacy(session: number, application: string): boolean {
+    return isLegacySession(session) && this.code.inForce(application) === null;
+  }
+
   #endSlot(): void {
     this.digests.endSlot(this.#applied);
     for (const name of this.#programs) this.#raiseFormat?.(formatOf(this.reader(name).get(FORMAT)));
@@ -431,7 +436,7 @@ export class ReplicatedState {
     const scanned = scanChunk(bytes);
     if (scanned !== undefined) {
       const { application, reader, starts } = scanned;
-      const isLegacy = isLegacySession(scanned.session);
+      const isLegacy = this.#isLegacy(scanned.session, application);
       const apply = (position: number) => {
         reader.position = starts[position]!;
         return this.#applications.apply(this.#applied, isLegacy, application, reader.value());
@@ -449,10 +454,11 @@ export class ReplicatedState {
       throw error;
     }
     if (chunk.kind === 'operations') {
-      const { operations } = chunk;
-      return this.#applyOperations(chunk, operations.length, (position) =>
-        this.#applications.apply(this.#applied, isLegacySession(chunk.session), ...operations[position]!),
-      );
+      const { session, operations } = chunk;
+      return this.#applyOperations(chunk, operations.length, (position) => {
+        const named = operations[position]!;
+        return this.#applications.apply(this.#applied, this.#isLegacy(session, named[0]), ...named);
+      });
     }
     if (chunk.kind === 'barrier') return chunk;
     if (chunk.kind === 'switch') {

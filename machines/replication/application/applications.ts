@@ -173,7 +173,7 @@ export class Applications {
    * all replicas again after each restart.
    *
    * An operation of an application that this replica lacks is deferred, so its result is unknown.
-   * @param isLegacy Whether the operation is of a legacy session, so that an earlier release may have applied it.
+   * @param isLegacy Whether 0.5.0 or an earlier release may have applied the operation.
    */
   apply(slot: number, isLegacy: boolean, name: string, operation: unknown, claim?: KeyClaim): unknown {
     const running = this.#running.get(name);
@@ -191,8 +191,8 @@ export class Applications {
     if (store.failure !== undefined) throw store.failure.error;
     const bytes = packedBytesOver(RESULT_BYTES_MAX, result);
     if (bytes !== undefined) result = tooLargeResult(bytes);
-    // Digest only the code of a failure. Its message may contain a path or depend on the Node.js version.
-    digest.noteResult(result instanceof FailedOperation ? { refused: result.code } : result);
+    if (result instanceof FailedOperation) digest.noteFailure(result, isLegacy);
+    else digest.noteResult(result);
     return result;
   }
 
@@ -315,8 +315,7 @@ export class Applications {
     }
     // The leader gives an operation an invalid name to reject it.
     if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
-    const version = this.code.inForce(name);
-    this.#deferred.add(name, slot, operation, isLegacy && version === null ? undefined : version, claim);
+    this.#deferred.add(name, slot, operation, isLegacy ? undefined : this.code.inForce(name), claim);
     this.#absent.add(name);
     return DISCARDED;
   }

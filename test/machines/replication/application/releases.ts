@@ -16,13 +16,13 @@ import { type Drive, driverOf } from '../../../drive.ts';
 export type Release = string;
 
 export type Account = Application<
-  readonly ['credit' | 'double', string],
+  readonly ['credit' | 'double' | 'reject', string],
   number,
   null,
   Record<string, number>
 >;
 
-/** Version n credits n, and stores each result under the operation's id. Version 1 cannot double. */
+/** Version n credits n, and stores each result under the operation's id. Version 1 cannot double. A rejection has n in the field that the id names. */
 export function accountOf(release: Release): Account {
   const [own, ...older] = release.split(' ') as [string, ...string[]];
   const amount = Number(own.replace('?', ''));
@@ -34,6 +34,7 @@ export function accountOf(release: Release): Account {
     apply([kind, id], state) {
       if (kind === 'double' && amount === 1)
         throw Object.assign(new Error('cannot double'), { code: 'SYNOD_UNKNOWN_OPERATION' });
+      if (kind === 'reject') throw Object.assign(new Error('rejected'), { code: 'NO', [id]: `NO_${amount}` });
       const before = Number(state.get('balance') ?? 0);
       const balance = kind === 'double' ? 2 * before : before + amount;
       state.put('balance', balance);

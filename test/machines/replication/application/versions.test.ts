@@ -1,9 +1,11 @@
 import { expect } from 'chai';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
+import { ChangeDigest } from '../../../../machines/replication/change-digest.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
 import { encodeChunk } from '../../../../machines/replication/sessions/command.ts';
 import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { addChunk, applyNext, counter, openChunk } from '../counter.ts';
 import { accountOf, Releases } from './releases.ts';
 
@@ -101,6 +103,29 @@ for (const protocol of PROTOCOL_NAMES) {
         await releases.start('?1');
         expect(await releases.balances()).to.deep.equal([credits]);
       });
+
+    for (const field of ['code', 'data'])
+      it(`refuses code without a version that changes the ${field} of a rejection`, async () => {
+        await using releases = await Releases.start(protocol, '?1', { ...UNSAVED, nodes: 1 });
+        const client = await releases.client();
+        await releases.drive(rejectionOf(client.execute(accountOf('1'), ['reject', field])));
+        await releases.kill();
+        await releases.start('?2');
+        await releases.wait(1000);
+        expect(codesOf(releases)).to.deep.equal(['SYNOD_REPLAY_DIFFERS']);
+      });
+
+    it('finds the replica that rejects differently, and not the one that has deferred the rejection', async () => {
+      await using releases = await Releases.start(protocol, '?1', { nodes: 5 });
+      await releases.roll('none', [3]);
+      await releases.roll('?2', [4]);
+      const client = await releases.client();
+      await releases.drive(rejectionOf(client.execute(accountOf('1'), ['reject', 'data'])));
+      await releases.roll('?1', [3]);
+      await releases.wait(1000);
+      const { nodes } = await releases.drive(releases.cluster.status());
+      expect(nodes.map(({ ready }) => ready)).to.deep.equal([true, true, true, true, false]);
+    });
 
     it('refuses changed code without a version after the unsaved operations were deferred', async () => {
       await using releases = await Releases.start(protocol, '?1', { ...UNSAVED, nodes: 1 });
@@ -321,6 +346,17 @@ describe('the operations of a client of 0.5.0', () => {
     applyNext(state, openChunk());
     expect(state.blockerOf([addition])).to.equal(undefined);
     expect(applyNext(state, addition)[0]).to.deep.include({ results: [1] });
+  });
+
+  it('keep the checksum of that release, which omits the code and data of a rejection', () => {
+    const operations = [['account', ['reject', 'data']]] as const;
+    const chunk = encodeChunk({ kind: 'operations', session: 1, first: 1, acknowledged: 0, operations });
+    const digest = new ChangeDigest(0, 0);
+    digest.noteResult({ refused: 'SYNOD_OPERATION_FAILED' });
+    digest.endSlot(1);
+    const state = new ReplicatedState(new MemoryJournal(), [accountOf('?1') as Application]);
+    applyNext(state, openChunk(), chunk);
+    expect(state.digests.of('account').totalAt(1)).to.equal(digest.totalAt(1));
   });
 
   it('adopt the first version if they are deferred', () => {
