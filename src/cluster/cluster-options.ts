@@ -63,12 +63,13 @@ export const APPLICATION_RULE: Rule = {
 /** Validates the older versions that an application carries. */
 function checkPrevious(newest: Readonly<Record<string, unknown>>, newestPath: string): void {
   if (newest.previous === undefined) return;
-  checkOption(
-    required({ ...anyText, expected: 'a string, because the application has `previous`' }),
-    newest.version,
-    `${newestPath}.version`,
-  );
-  const versions = new Set([newest.version]);
+  if (newest.version === undefined)
+    throw new BadOptionError(
+      `${newestPath}.version`,
+      undefined,
+      'a string, because the application has `previous`. To roll back to code without a version, give that code a version',
+    );
+  const versions = new Set<unknown>([newest.version]);
   let path = newestPath;
   for (let value = newest.previous; value !== undefined;) {
     path += '.previous';

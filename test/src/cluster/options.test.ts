@@ -59,7 +59,7 @@ describe('cluster option validation', () => {
     [
       '`previous` without a version',
       { ...paxos, application: { ...echo, previous: echo } },
-      /^application.version: /,
+      /^application.version: .*To roll back to code without a version, give that code a version/,
     ],
     [
       '`previous` with the same version',

@@ -241,6 +241,16 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(releases.stops).to.deep.equal([]);
     });
 
+    it('rolls back after the switch to code that had no version, once that code has one', async () => {
+      await using releases = await Releases.start(protocol, '?1');
+      await releases.credit();
+      await releases.roll('2 ?1');
+      expect(await releases.credit()).to.equal(3);
+      await releases.roll('1 2');
+      expect(await releases.credit()).to.equal(4);
+      expect(releases.stops).to.deep.equal([]);
+    });
+
     for (const [running, other] of [
       ['1', '2'],
       ['2 1', '1'],
