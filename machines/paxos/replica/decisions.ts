@@ -1,6 +1,6 @@
 import { type Batch, bytesOf } from '../../replication/sessions/batch.ts';
 import type { ReadBatch } from '../acceptor/acceptor-records.ts';
-import { type Ballot, highestBallot, type Pvalue, type Slot } from '../ballot.ts';
+import { type Ballot, compareBallots, highestBallot, type Pvalue, type Slot } from '../ballot.ts';
 import type { Decisions, Unloading } from '../messages.ts';
 import { holdsDecidedValue } from '../rules/decided-value.ts';
 import { type DecidedRange, type Recalled, rangeAfter } from './decided-range.ts';
@@ -30,6 +30,8 @@ export interface DecisionLog {
   /** The highest slot that is known to be decided. */
   highest: Slot;
   readonly range: DecidedRange;
+  /** After a kill, `range` and the local acceptor's pvalues may not yield the decisions up to this slot. */
+  unprovenSlot: Slot;
 }
 
 export function emptyDecisionLog(highest: Slot): DecisionLog {
@@ -41,6 +43,7 @@ export function emptyDecisionLog(highest: Slot): DecisionLog {
     announced: new Map(),
     highest,
     range: rangeAfter(highest),
+    unprovenSlot: 0,
   };
 }
 
@@ -85,7 +88,11 @@ export function noteDecided(
     log.announced.set(slot, ballot);
     return;
   }
-  log.range.ballot = highestBallot(log.range.ballot, ballot);
+  if (compareBallots(ballot, log.range.ballot) > 0) {
+    // The pvalues of the earlier ballots no longer count as decided.
+    log.unprovenSlot = Math.max(log.unprovenSlot, slot - 1, applied);
+    log.range.ballot = ballot;
+  }
   addDecided(log, slot, known);
 }
 
@@ -99,6 +106,7 @@ export function noteDecisions(
   for (let slot = Math.max(firstSlot, applied + 1); slot < firstSlot + batches.length; slot++) {
     if (ballot === undefined) range.fromSlot = Math.max(range.fromSlot, slot + 1);
     else range.ballot = highestBallot(range.ballot, ballot);
+    log.unprovenSlot = Math.max(log.unprovenSlot, slot);
     addDecided(log, slot, batches[slot - firstSlot]!);
   }
 }

@@ -13,7 +13,7 @@ import {
   skipTo,
   unload,
 } from './decisions.ts';
-import type { Arguments, OnlyContext } from './replica-context.ts';
+import type { Arguments, OnlyContext, PaxosReplicaContext } from './replica-context.ts';
 import { isStoreRestored } from './replica-readiness.ts';
 
 /** Actions with which a replica learns decisions and applies them in slot order. */
@@ -57,6 +57,14 @@ export const actions = {
     return report(context, event, context.log.highest <= context.state.applied, true);
   },
 };
+
+/**
+ * Returns whether unsaved slots must be saved now, because the replica could not recall their decisions after a kill. It would
+ * then join the others before it has checked its replay.
+ */
+export function isAwaitedByReplayCheck({ log, state }: PaxosReplicaContext): boolean {
+  return state.applied - state.untakenSlots < log.unprovenSlot && state.replayCheck.isNeeded;
+}
 
 function applyDecided({ context }: OnlyContext): Effect[] {
   const { log, state } = context;

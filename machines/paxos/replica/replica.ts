@@ -58,7 +58,9 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     ...writing.guards,
     ...readiness.guards,
     isVeryDirty: (args: OnlyContext) =>
-      writing.guards.isVeryDirty(args) || readiness.wouldWriteRestoreStore(args.context),
+      writing.guards.isVeryDirty(args) ||
+      learning.isAwaitedByReplayCheck(args.context) ||
+      readiness.wouldWriteRestoreStore(args.context),
   },
   actions: {
     ...close.actions,

@@ -56,6 +56,12 @@ export class ReplayCheck {
         this.#expected.set(application, { slot, total });
   }
 
+  /** Whether the node has an application that only the checksums protect. */
+  get isNeeded(): boolean {
+    const { known, code } = this.#applications;
+    return known.deployed.some((application) => code.inForce(application) === null);
+  }
+
   /** Whether the replay has not reached the checksums yet. Until then, its results may be wrong, and must not be saved. */
   get isPending(): boolean {
     return this.#pendingSlot > 0;

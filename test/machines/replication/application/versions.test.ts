@@ -21,6 +21,29 @@ function codesOf({ stops }: Releases): string[] {
   return stops.map(({ code }) => code);
 }
 
+/** Ways to credit ten times on the nodes 0 to 3, so that they do not learn all decisions from one leader. */
+const DISTURBED_CREDITS: Record<string, (releases: Releases, leader: number) => Promise<void>> = {
+  async 'a change of the leader'(releases, leader) {
+    for (let count = 0; count < 5; count++) await releases.credit();
+    await releases.kill([leader]);
+    await releases.wait(1000);
+    await releases.start('?1', [leader]);
+    for (let count = 0; count < 5; count++) await releases.credit();
+  },
+  async 'followers have caught up'(releases, leader) {
+    const nodes = ['0', '1', '2', '3'];
+    for (const follower of nodes.toSpliced(leader, 1)) {
+      for (const other of nodes) if (other !== follower) releases.world.linkOneWay(other, follower, false);
+      await releases.credit();
+      await releases.wait(20);
+      await releases.credit();
+      releases.world.mendLinks();
+      await releases.wait(300);
+    }
+    for (let count = 0; count < 4; count++) await releases.credit();
+  },
+};
+
 for (const protocol of PROTOCOL_NAMES) {
   describe(`a ${protocol} cluster that is stopped for a deploy`, () => {
     it('switches to a new version after a normal close, and back again', async () => {
@@ -160,6 +183,23 @@ for (const protocol of PROTOCOL_NAMES) {
         expect(await releases.balances()).to.deep.equal([10, 10, 10]);
       }
     });
+
+    for (const [event, creditTenTimes] of Object.entries(DISTURBED_CREDITS))
+      it(`lets no lagging node apply operations with changed code without a version, after ${event}`, async () => {
+        await using releases = await Releases.start(protocol, '?1', { ...UNSAVED, seed: 3, nodes: 5 });
+        await releases.client();
+        await releases.close([4]);
+        const { leader } = await releases.drive(releases.cluster.status());
+        await creditTenTimes(releases, leader!);
+        await releases.wait(300);
+        await releases.kill([0, 1, 2, 3]);
+        await releases.start('?2');
+        await releases.wait(3000);
+        await releases.close();
+        await releases.start('?1');
+        await releases.wait(2000);
+        expect(await releases.balances()).to.deep.equal([10, 10, 10, 10, 10]);
+      });
 
     it('refuses a first version for unsaved operations that no checksum covers', async () => {
       await using releases = await Releases.start(protocol, '?1', UNSAVED);
