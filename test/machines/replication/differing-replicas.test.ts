@@ -1,9 +1,9 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { openActors } from 'synod';
 import { seededRandom } from '../../../actors/core/world.ts';
 import { backupSourcesOf } from '../../../src/cluster/cluster-status.ts';
+import { openActors } from '../../../src/durable/open-actors.ts';
 import { rejectionOf } from '../../errors.ts';
 import { seeds } from '../../seeds.ts';
 import { counters } from '../../src/durable/counters.ts';
