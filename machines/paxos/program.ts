@@ -5,14 +5,14 @@ import { type ApplicationReference, loadApplications } from '../replication/appl
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
-import { lastUnretainedSlot } from '../replication/retention.ts';
+import { lastDeployedSlot, lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
 import { acceptor } from './acceptor/acceptor.ts';
 import type { AcceptorInput } from './acceptor/acceptor-context.ts';
-import { batchReader, hasRecovered, loadAcceptorRecords } from './acceptor/acceptor-records.ts';
+import { batchReader, hasRecovered, loadAcceptorRecords, readDropped } from './acceptor/acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from './ballot.ts';
 import { commander } from './leader/commander.ts';
 import { ROUNDS_WITHOUT_QUORUM_MAX } from './leader/elections.ts';
@@ -59,8 +59,11 @@ export const program: LoadProgram = async (world, options) => {
     settings.replayWithVersion,
   );
   state.replayCheck.begin(journal, (slot) => rangeRecord(recalled.range, slot));
+  // An outvoted node supplies no snapshot, so it recovers as much log as it can for lagging nodes.
+  const dropped = state.agreement.isOutvoted ? readDropped(journal, records.keptFrom) : [];
+  const pvalues = [...dropped, ...records.accepted];
   const recalled = recallUnsaved(
-    recall(store, state.applied, records.accepted),
+    recall(store, state.applied, pvalues),
     journal,
     { applied: state.applied, last: state.replayCheck.pendingSlot },
     records.accepted,
@@ -107,7 +110,8 @@ export const program: LoadProgram = async (world, options) => {
           state,
           readClock: clockReader(world),
           readBatch,
-          unretainedSlot: lastUnretainedSlot(records.accepted, state, settings),
+          unretainedSlot: lastUnretainedSlot(pvalues, state, settings),
+          deployedSlot: lastDeployedSlot(pvalues, state),
           recalled,
           nonce,
           floorAtStart: records.floor,

@@ -5,7 +5,7 @@ import { type ApplicationReference, loadApplications } from '../replication/appl
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
-import { lastUnretainedSlot } from '../replication/retention.ts';
+import { lastDeployedSlot, lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
@@ -113,7 +113,11 @@ export const program: LoadProgram = async (world, options) => {
           removedNodes: () => members()?.removed ?? [],
           isReplaying: () => state.isReplaying,
           applied: state.applied,
-          unretainedIndex: lastUnretainedSlot(slots, state, settings),
+          unretainedIndex: Math.max(
+            lastUnretainedSlot(slots, state, settings),
+            // Only a leader passes on its log, and an outvoted node leads only as a last resort.
+            state.agreement.isOutvoted ? 0 : lastDeployedSlot(slots, state),
+          ),
           isFirstLeader: isNew && node === nodes[0],
           isNew,
           hasLostJournal,

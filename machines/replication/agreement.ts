@@ -1,6 +1,6 @@
 import type { JournalView, JournalWrite } from '../../actors/storage/journal.ts';
 import type { Application } from './application/application.ts';
-import { type DifferingNode, ReplicasDifferError } from './errors.ts';
+import { type DifferingNode, NoSnapshotSourceError, ReplicasDifferError } from './errors.ts';
 import type { ChangeReport, Comparison, ReplicaDigests } from './replica-digests.ts';
 import { type Divergence, loadVerdicts, type Verdict, verdictsRecord } from './verdicts.ts';
 
@@ -14,6 +14,9 @@ import { type Divergence, loadVerdicts, type Verdict, verdictsRecord } from './v
  *   *disputed*, and its calls are rejected.
  *
  * A verdict is stored. It ends when a majority backs the replica, or when a snapshot replaces the data.
+ *
+ * An outvoted replica passes on its log, but no snapshot. A lagging replica is *stranded* if only outvoted replicas are
+ * ahead of it, and their logs lack its next slot. It cannot serve, so it leaves the leadership to them.
  */
 
 /** The rounds that a replica waits for the digests of a majority, before it rejects calls. */
@@ -22,6 +25,8 @@ const SUSPECTED_ROUNDS = 12;
 const QUIET_ROUNDS = 5;
 /** An outvoted node seeks the leadership after this many election timeouts in which no other node has won it. */
 const LAST_RESORT_TIMEOUTS = 5;
+/** A replica is stranded after this many election timeouts. By then, an outvoted node has passed on the log that it has. */
+const STRANDED_TIMEOUTS = 2 * LAST_RESORT_TIMEOUTS;
 
 /** What a replica tells the others about its data. */
 export interface AgreementReport extends ChangeReport {
@@ -29,6 +34,7 @@ export interface AgreementReport extends ChangeReport {
   readonly outvotedIn?: readonly string[];
   /** The nodes that differ from the sender, where a majority backs the sender. */
   readonly outvotes?: readonly (readonly [application: string, node: string])[];
+  readonly isStranded?: true;
 }
 
 /** A divergence: two replicas applied the same operations but ended up with different data. */
@@ -43,6 +49,8 @@ export interface Difference {
 export interface Round {
   readonly node: string;
   readonly leader: string | undefined;
+  /** The last slot that the replica has applied. Undefined while it installs a snapshot or replays deferred operations. */
+  readonly applied: number | undefined;
   /** All nodes that receive the log. */
   readonly members: readonly string[];
   /** A quorum is a majority of each of these lists. */
@@ -72,6 +80,8 @@ interface PeerDifference extends Divergence {
 
 interface Peer {
   quietRounds: number;
+  applied: number;
+  isStranded: boolean;
   /** `unknown` while the peer replays deferred operations. */
   data: 'sound' | 'outvoted' | 'none' | 'unknown';
   /** A report of a slot that the local replica has not applied yet. */
@@ -97,6 +107,9 @@ export class Agreement {
   #leaderlessMs = 0;
   /** How much longer this node keeps a leadership that no other node has won. */
   #lastResortMs = 0;
+  #runningMs = 0;
+  /** How long the replica has applied nothing under a leader, while only outvoted replicas were ahead. */
+  #stalledMs = 0;
 
   constructor(applications: readonly Application[], digests: ReplicaDigests) {
     this.#applications = applications;
@@ -173,6 +186,7 @@ export class Agreement {
    * some application, or this node may be the only one whose log can win an election.
    */
   get mayLead(): boolean {
+    if (this.#isStranded) return false;
     return !this.isOutvoted || this.#isLastResort;
   }
 
@@ -181,12 +195,13 @@ export class Agreement {
     if (!this.isOutvoted) return [];
     return this.#otherVoters().filter((node) => {
       const peer = this.#peers.get(node);
-      return peer?.data === 'sound' && peer.quietRounds < QUIET_ROUNDS;
+      return peer?.data === 'sound' && peer.quietRounds < QUIET_ROUNDS && !peer.isStranded;
     });
   }
 
   /** Whether a leader that cannot choose its successor should step down, so that the others hold an election. */
   get mustStepDown(): boolean {
+    if (this.#isStranded) return true;
     return this.isOutvoted && this.#lastResortMs <= 0 && this.successors.length > 0;
   }
 
@@ -202,6 +217,16 @@ export class Agreement {
       const data = this.#peers.get(node)?.data;
       return data === 'outvoted' || data === 'none';
     });
+  }
+
+  /**
+   * Returns whether this replica is outvoted, and no sound replica can supply a snapshot with the slots after `applied`.
+   * After a start, the other nodes first get some time to come up.
+   */
+  isLastResortAfter(applied: number): boolean {
+    if (!this.isOutvoted || this.#round === undefined) return false;
+    if (this.#runningMs < LAST_RESORT_TIMEOUTS * this.#round.electionTimeoutMs) return false;
+    return this.#peersAhead(applied).every(({ data }) => data === 'outvoted');
   }
 
   isPeerOutvoted(node: string): boolean {
@@ -231,11 +256,17 @@ export class Agreement {
   /** The report for other replicas; undefined before the first slot, and during a replay. */
   get report(): AgreementReport | undefined {
     const { report } = this.#digests;
-    if (report === undefined || !this.#hasSeenDifference) return report;
+    if (report === undefined) return undefined;
+    if (!this.#hasSeenDifference && !this.#isStranded) return report;
     const outvotes = this.#differences()
       .filter(({ difference }) => difference.isBacked)
       .map(({ application, other }) => [application, other] as const);
-    return { ...report, outvotedIn: this.outvotedIn, outvotes: [...outvotes] };
+    return {
+      ...report,
+      outvotedIn: this.outvotedIn,
+      outvotes: [...outvotes],
+      ...(this.#isStranded && { isStranded: true }),
+    };
   }
 
   /** The current differences from other nodes, once their consequences are in force. */
@@ -264,6 +295,8 @@ export class Agreement {
   noteReport(node: string, other: string, applied: number, report: AgreementReport | undefined): void {
     const peer = this.#peers.getOrInsertComputed(other, newPeer);
     peer.quietRounds = 0;
+    peer.applied = applied;
+    peer.isStranded = report?.isStranded === true;
     if (report === undefined) {
       peer.data = applied === 0 ? 'none' : 'unknown';
       peer.pending = undefined;
@@ -278,14 +311,18 @@ export class Agreement {
   }
 
   /** Updates the verdicts, and returns the warnings that are new. */
-  judge(round: Round): ReplicasDifferError[] {
+  judge(round: Round): (ReplicasDifferError | NoSnapshotSourceError)[] {
+    const wasStranded = this.#isStranded;
+    this.#countStalled(round);
+    this.#runningMs += round.roundMs;
     this.#round = round;
+    const waits = this.#isStranded && !wasStranded ? [new NoSnapshotSourceError(round.node)] : [];
     for (const [other, peer] of this.#peers) {
       peer.quietRounds += 1;
       if (round.members.includes(other)) this.#comparePending(round.node, other, peer);
       else this.#peers.delete(other);
     }
-    if (!this.#hasSeenDifference) return [];
+    if (!this.#hasSeenDifference) return waits;
     for (const { application, difference } of this.#differences()) {
       difference.rounds += 1;
       difference.isBacked = this.#isBacked(round, application, difference);
@@ -295,7 +332,7 @@ export class Agreement {
     }
     for (const { name } of this.#applications) this.#judgeApplication(round, name);
     this.#countLeaderless(round);
-    return this.#newWarnings(round);
+    return [...this.#newWarnings(round), ...waits];
   }
 
   #judgeApplication(round: Round, application: string): void {
@@ -363,6 +400,25 @@ export class Agreement {
     }
   }
 
+  #countStalled({ applied, leader, roundMs }: Round): void {
+    const ahead = applied !== undefined && applied === this.#round?.applied ? this.#peersAhead(applied) : [];
+    const isStalled = ahead.length > 0 && ahead.every(({ data }) => data === 'outvoted');
+    if (!isStalled) this.#stalledMs = 0;
+    else if (leader !== undefined) this.#stalledMs += roundMs;
+  }
+
+  get #isStranded(): boolean {
+    if (this.#round === undefined) return false;
+    return this.#stalledMs >= STRANDED_TIMEOUTS * this.#round.electionTimeoutMs;
+  }
+
+  /** Returns the reachable peers that have applied a slot after `applied`. */
+  #peersAhead(applied: number): Peer[] {
+    return [...this.#peers.values()].filter(
+      (peer) => peer.applied > applied && peer.quietRounds < QUIET_ROUNDS,
+    );
+  }
+
   #countLeaderless({ leader, roundMs, electionTimeoutMs }: Round): void {
     const hasContact = this.#peers.values().some(({ quietRounds }) => quietRounds < QUIET_ROUNDS);
     if (leader !== undefined) this.#leaderlessMs = 0;
@@ -425,7 +481,14 @@ interface Found {
 }
 
 function newPeer(): Peer {
-  return { quietRounds: 0, data: 'unknown', pending: undefined, relations: new Map() };
+  return {
+    quietRounds: 0,
+    applied: 0,
+    isStranded: false,
+    data: 'unknown',
+    pending: undefined,
+    relations: new Map(),
+  };
 }
 
 function newRelation({ version, from }: Comparison): Relation {

@@ -67,6 +67,17 @@ export class ReplicasDifferError extends SynodError {
   }
 }
 
+/** A warning: a lagging node can get neither the log nor a snapshot. */
+export class NoSnapshotSourceError extends SynodError {
+  constructor(node: string) {
+    super(
+      'SYNOD_WAITING',
+      `node ${node} is waiting: it needs a snapshot, but all reachable nodes that are ahead of it differ from the majority, ` +
+        `and so supply none. Start the nodes that are down, and delete no node's data yet ${HOW_TO_REBUILD}`,
+    );
+  }
+}
+
 /** The leader has rejected an operation, because no majority backs the leader's data. */
 export class DisputedOperationError extends SynodError {
   constructor(application: string) {

@@ -90,6 +90,17 @@ export function readAccepted(journal: JournalView, slot: Slot): Pvalue | undefin
   return read?.slot === slot ? read : undefined;
 }
 
+/** Reads the consecutive pvalues below `keptFrom` whose records the ring still holds, in the order of their slots. */
+export function readDropped(journal: JournalView, keptFrom: Slot): Pvalue[] {
+  const dropped: Pvalue[] = [];
+  for (let slot = keptFrom - 1; slot > 0; slot--) {
+    const pvalue = readAccepted(journal, slot);
+    if (pvalue === undefined) break;
+    dropped.push(pvalue);
+  }
+  return dropped.reverse();
+}
+
 export function batchReader(journal: JournalView): ReadBatch {
   return (slot, ballot) => {
     const read = readAccepted(journal, slot);

@@ -124,7 +124,8 @@ export const actions = {
   sendDecisions({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'catchUp');
     const { state, log, settings } = context;
-    const unretainedSlot = Math.max(context.unretainedSlot, state.agreement.unretainedSlot);
+    const deployedSlot = state.agreement.isLastResortAfter(event.fromSlot - 1) ? 0 : context.deployedSlot;
+    const unretainedSlot = Math.max(context.unretainedSlot, deployedSlot, state.agreement.unretainedSlot);
     if (event.fromSlot <= Math.min(unretainedSlot, state.durable))
       return offerSnapshot(context, event.from, event.fromSlot - 1);
     const batches = decisionsFrom(

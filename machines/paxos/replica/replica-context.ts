@@ -24,6 +24,8 @@ export interface ReplicaInput extends Partial<Pick<ReplicaContext, 'onSaved' | '
   readonly floorAtStart: Slot;
   /** A lagging replica gets a snapshot instead of the decisions up to this slot; see `lastUnretainedSlot`. */
   readonly unretainedSlot?: Slot;
+  /** Like `unretainedSlot`, unless no replica can supply the snapshot; see `lastDeployedSlot`. */
+  readonly deployedSlot?: Slot;
   /** Roles to notify when the leader changes. */
   readonly programs?: readonly string[];
 }
@@ -34,6 +36,7 @@ export interface PaxosReplicaContext extends ReplicaContext {
   readonly log: DecisionLog;
   readonly readBatch: ReadBatch | undefined;
   readonly unretainedSlot: Slot;
+  readonly deployedSlot: Slot;
   readonly floorAtStart: Slot;
   readonly nonce: number;
   /** The last slot that may have been decided before this start, once a leader has reported it (replica-readiness.ts). */

@@ -98,6 +98,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
         : recalledDecisionLog(input.state.applied, recalled, input.settings.decisionBytesMax),
     readBatch: input.readBatch,
     unretainedSlot: input.unretainedSlot ?? 0,
+    deployedSlot: input.deployedSlot ?? 0,
     peers: new Map(),
     peersSinceStart: new Set<string>(),
     peersSinceReport: new Set<string>(),

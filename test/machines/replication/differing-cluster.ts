@@ -111,6 +111,12 @@ export class DifferingCluster implements AsyncDisposable {
     await this.drive(Promise.all(nodes.map((node) => this.cluster.crash(node))));
   }
 
+  /** Stops the nodes normally, so that they save their state. */
+  async close(...nodes: number[]): Promise<void> {
+    await this.drive(Promise.all(nodes.map((node) => this.world.drain(String(node)))));
+    await this.crash(...nodes);
+  }
+
   async restart(...nodes: number[]): Promise<void> {
     await this.drive(Promise.all(nodes.map((node) => this.cluster.restart(node))));
   }

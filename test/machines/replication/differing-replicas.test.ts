@@ -85,6 +85,71 @@ for (const protocol of ['raft', 'paxos'] as const) {
       expect((await test.status()).leader).to.equal(1);
     });
 
+    /** Closes all nodes. Node 2 misses the last operation. */
+    async function closeWithLag(test: DifferingCluster): Promise<void> {
+      await test.close(2);
+      expect(await test.add(blue)).to.equal(1);
+      await test.wait();
+      await test.close(0, 1);
+    }
+
+    it('passes on its log after a normal restart, if the only other node with that log is down', async () => {
+      await using test = await start();
+      await test.spoil([0]);
+      await closeWithLag(test);
+      await test.restart(0, 2);
+      await test.wait(3000);
+      expect(await test.ready()).to.deep.equal([false, false, true]);
+      expect([await test.add(blue), await test.add(red)]).to.deep.equal([2, 2]);
+    });
+
+    it('leaves a lagging node to the snapshot of a sound node after a normal restart', async () => {
+      await using test = await start();
+      await test.spoil([0]);
+      await test.close(2);
+      // Node 2 would get another result from the log, as it would with changed code.
+      await test.add(blue, [2]);
+      await test.wait();
+      await test.close(0, 1);
+      await test.restart(0, 2);
+      await test.wait(100);
+      await test.restart(1);
+      await test.wait();
+      expect(await test.read(blue, 2)).to.equal(1);
+    });
+
+    it('can be rebuilt while a second node differs and the third one lags', async () => {
+      await using test = await start();
+      await test.spoil([0], red);
+      await test.spoil([1], green);
+      await closeWithLag(test);
+      test.world.forget('0');
+      await test.restart(...ALL);
+      await test.wait(4000);
+      expect(await test.ready()).to.deep.equal([true, false, true]);
+      for (const sum of [red, green, blue]) expect(await test.read(sum, 0)).to.equal(1);
+    });
+
+    it('leads in place of a node that waits for a snapshot, which warns of the cause', async () => {
+      await using test = await start({ settings: SHORT_LOG[protocol] });
+      await test.spoil([0], red);
+      await test.spoil([1], green);
+      await closeWithLag(test);
+      await test.restart(...ALL);
+      await test.wait(4000);
+      const { leader } = await test.status();
+      expect(leader).to.be.oneOf([0, 1]);
+      const sums = [await test.add(red), await test.add(green), await test.add(blue)];
+      expect(sums).to.deep.equal(leader === 0 ? [DIFFER, 2, 2] : [2, DIFFER, 2]);
+      const waits = test.warnings.filter((message) => message.startsWith('node 2 is waiting'));
+      expect(waits).to.have.length(1);
+      expect(waits[0]).to.match(/needs a snapshot.*differ from the majority/);
+      // The manual's way out: the waiting node is rebuilt first.
+      await test.rebuild(2);
+      for (const { node, ready } of (await test.status()).nodes) if (!ready) await test.rebuild(node);
+      expect(await test.ready()).to.deep.equal([true, true, true]);
+    });
+
     it('is no source of a snapshot or a backup', async () => {
       await using test = await start({ settings: SHORT_LOG[protocol] });
       await test.spoil([2]);

@@ -51,8 +51,16 @@ function compare(one: ReplicatedState, other: ReplicatedState): string[] {
 }
 
 /** Runs enough rounds for any verdict, and returns the warnings. */
-function judge({ agreement }: ReplicatedState, node: string, members: readonly string[]): string[] {
-  const round = { node, leader: '0', members, voterSets: [members], roundMs: 40, electionTimeoutMs: 90 };
+function judge({ agreement, applied }: ReplicatedState, node: string, members: readonly string[]): string[] {
+  const round = {
+    node,
+    leader: '0',
+    applied,
+    members,
+    voterSets: [members],
+    roundMs: 40,
+    electionTimeoutMs: 90,
+  };
   return Array.from({ length: 20 }, () => agreement.judge(round))
     .flat()
     .map(({ message }) => message);
