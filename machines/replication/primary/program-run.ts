@@ -50,6 +50,8 @@ export interface ProgramRunOptions {
   readonly isReplaying: () => boolean;
   /** Returns an error message while the state must not be served, because it differs from that of other replicas. */
   readonly whyDiffers?: () => string | undefined;
+  /** Returns whether calls must wait, because the state may differ and the verdict is pending. */
+  readonly isSuspected?: () => boolean;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer' | 'processId'>;
   /** Called with the hosted node when the program starts, and with undefined when it stops. */
@@ -174,6 +176,8 @@ export class ProgramRun {
     const whyDiffers = this.#options.whyDiffers?.();
     if (whyDiffers !== undefined) return [send<RunsElsewhere>(from, { type: 'runsElsewhere', whyDiffers })];
     if (this.#hosted === undefined) return [];
+    // The client resends the frame. The run continues, because a majority usually backs the state within a round.
+    if (this.#options.isSuspected?.()) return [];
     // Either this node has been deposed, or a restore has set the run numbers back. A confirmation proves the latter.
     if (run > this.#run!) return this.#confirmFirst(message);
     if (run < this.#run! || frame.byteLength === 0) return [send(from, this.#announcement)];
@@ -191,6 +195,7 @@ export class ProgramRun {
    */
   confirm({ ticket }: ReadConfirmed): Effect[] {
     if (!this.#reads.has(ticket)) return [];
+    if (this.#options.isSuspected?.()) return [];
     for (const [earlier, { run, frame, from }] of this.#reads) {
       this.#reads.delete(earlier);
       if (this.#lastReads.get(from) === earlier) this.#lastReads.delete(from);

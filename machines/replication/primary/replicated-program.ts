@@ -85,6 +85,7 @@ export async function programsOf(
           version: () => state.version(name),
           isReplaying: () => state.isReplaying,
           whyDiffers: () => state.agreement.errorOf(node, name)?.message,
+          isSuspected: () => state.agreement.handlingOf(name) === 'wait',
         };
         const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
         return {

@@ -58,6 +58,24 @@ for (const protocol of ['raft', 'paxos'] as const) {
       }
     });
 
+    it('fails no call to an actor while the verdict is reached', async () => {
+      await using test = await start({ hasActors: true });
+      const actor = await test.drive(
+        openActors(test.client, counters).start({ id: 'a', input: { from: 0 } }),
+      );
+      spoiltActors.add(2);
+      await test.drive(actor.send({ type: 'add' }));
+      spoiltActors.clear();
+      for (let count = 2; count < 30; count++) {
+        const [, { context }] = await test.drive(
+          Promise.all([actor.send({ type: 'add' }), actor.getSnapshot()]),
+        );
+        expect(context.count).to.be.within(count - 1, count);
+        await test.wait(10);
+      }
+      expect((await test.drive(actor.getSnapshot())).context.count).to.equal(29);
+    });
+
     it('remembers the verdict when it restarts alone, and leaves the leadership to another node', async () => {
       await using test = await start();
       await test.spoil([0]);
@@ -309,6 +327,19 @@ for (const protocol of ['raft', 'paxos'] as const) {
       await test.rebuild(2);
       await test.drive(actor.send({ type: 'add' }));
       expect((await test.drive(actor.getSnapshot())).context.count).to.equal(2);
+    });
+
+    it('make the reads of actors wait while the verdict is pending', async () => {
+      await using test = await start({ hasActors: true });
+      const actor = await test.drive(
+        openActors(test.client, counters).start({ id: 'a', input: { from: 0 } }),
+      );
+      spoiltActors.add(1).add(2);
+      await test.drive(actor.send({ type: 'add' }));
+      await test.wait(200);
+      spoiltActors.clear();
+      const read = actor.getSnapshot({ timeoutMs: 2000 });
+      expect(await rejectionOf(test.drive(read))).to.have.nested.property('cause.code', DIFFER);
     });
 
     it('do not occur in a cluster of one node', async () => {
