@@ -258,12 +258,14 @@ export class Agreement {
     const { report } = this.#digests;
     if (report === undefined) return undefined;
     if (!this.#hasSeenDifference && !this.#isStranded) return report;
+    const { outvotedIn } = this;
+    // An outvoted replica outvotes no other one, because the voter that backed it may have changed sides.
     const outvotes = this.#differences()
-      .filter(({ difference }) => difference.isBacked)
+      .filter(({ application, difference }) => difference.isBacked && !outvotedIn.includes(application))
       .map(({ application, other }) => [application, other] as const);
     return {
       ...report,
-      outvotedIn: this.outvotedIn,
+      outvotedIn,
       outvotes: [...outvotes],
       ...(this.#isStranded && { isStranded: true }),
     };

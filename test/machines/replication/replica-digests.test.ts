@@ -231,6 +231,22 @@ describe('ReplicaDigests', () => {
     ]);
   });
 
+  it('lets no outvoted replica outvote another one with the vote of a replica that has changed sides', () => {
+    const wrong = changing('note 3');
+    const [first, second, third] = [replica(), replica(wrong), replica()];
+    for (const state of [first, second, third]) apply(state, notes(10));
+    expect(exchange([first, second, third])).to.deep.equal(['serve', 'outvoted', 'serve']);
+    const changed = replica(wrong);
+    apply(changed, notes(10));
+    for (const state of [first, second, changed]) apply(state, notes(20).slice(10));
+    expect(exchange([first, second, changed])).to.deep.equal(['outvoted', 'serve', 'serve']);
+    // The third replica is down, and the second one has forgotten its vote in a restart.
+    const restarted = restartedAfter(notes(20), wrong);
+    restarted.agreement.noteReport('1', '0', first.applied, first.agreement.report);
+    judge(restarted, '1', ['0', '1', '2']);
+    expect(restarted.agreement.handlingOf('notes')).to.equal('serve');
+  });
+
   it('names both application versions if they differ', () => {
     const [one, other] = [replica(undefined, '1'), replica(({ key }) => ({ key, value: 2 }), '2')];
     apply(one, notes(1));
