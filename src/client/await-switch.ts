@@ -22,19 +22,32 @@ interface Limits {
 /** Makes the call with the time that remains, and rejects if the signal is aborted. */
 type Attempt<Result> = (timeoutMs: number) => Promise<Result>;
 
+interface WaitingCall<Result> {
+  readonly application: string;
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly attempt: Attempt<Result>;
+}
+
 /**
  * Repeats calls that the version in force does not know, because a rolling deploy may still switch to a version that does. A
  * rejected attempt has no effect. The client waits, rather than the leader, because a held operation would also hold all later
- * operations of its session. The waiting calls of an application take turns, and so keep their order.
+ * operations of its session. The waiting calls of an application take turns, and so keep their order. After the switch, a
+ * turn ends as soon as its call is sent, because one round trip for each call could outlast the timeouts of a long queue.
  */
 export class SwitchWaits {
   readonly #clock: Clock;
+  readonly #hasRoom: () => boolean;
   readonly #calls = new Set<Promise<unknown>>();
-  /** For each application, resolves once all its waiting calls have ended. */
+  /** For each application, resolves once the turns of all its waiting calls have ended. */
   readonly #turns = new Map<string, Promise<unknown>>();
+  /** The applications that have accepted a waiting call, and have not rejected a call as unknown since. */
+  readonly #switched = new Set<string>();
 
-  constructor(clock: Clock) {
+  /** @param hasRoom Returns whether the client can have another call in flight. */
+  constructor(clock: Clock, hasRoom = (): boolean => true) {
     this.#clock = clock;
+    this.#hasRoom = hasRoom;
   }
 
   /** Resolves once the calls so far have ended. Undefined if there are none. */
@@ -43,31 +56,39 @@ export class SwitchWaits {
   }
 
   /** @throws the last rejection, if too little time remains for another attempt. */
-  call<Result>(application: string, limits: Limits, attempt: Attempt<Result>): Promise<Result> {
-    const deadlineMs = this.#clock.now() + limits.timeoutMs;
-    const call = attempt(limits.timeoutMs)
-      .catch((error: unknown) => {
-        if (!isUnknown(error)) throw error;
-        const turn = this.#turns.get(application);
-        const repeated = this.#repeat(error, turn, deadlineMs, limits.signal, attempt);
-        const ended = Promise.allSettled([turn, repeated]).then(() => {
-          if (this.#turns.get(application) === ended) this.#turns.delete(application);
-        });
-        this.#turns.set(application, ended);
-        return repeated;
-      })
+  call<Result>(
+    application: string,
+    { timeoutMs, signal }: Limits,
+    attempt: Attempt<Result>,
+  ): Promise<Result> {
+    const waiting = { application, deadlineMs: this.#clock.now() + timeoutMs, signal, attempt };
+    const call = attempt(timeoutMs)
+      .catch((error: unknown) => this.#enqueue(waiting, error))
       .finally(() => this.#calls.delete(call));
     this.#calls.add(call);
     return call;
   }
 
+  #enqueue<Result>(call: WaitingCall<Result>, error: unknown): Promise<Result> {
+    if (!isUnknown(error)) throw error;
+    const { application } = call;
+    this.#switched.delete(application);
+    const turn = this.#turns.get(application);
+    const { promise: ownTurn, resolve: endTurn } = Promise.withResolvers<void>();
+    const ended = Promise.all([turn, ownTurn]).then(() => {
+      if (this.#turns.get(application) === ended) this.#turns.delete(application);
+    });
+    this.#turns.set(application, ended);
+    return this.#repeat(call, error, turn, endTurn).finally(endTurn);
+  }
+
   async #repeat<Result>(
+    call: WaitingCall<Result>,
     firstError: unknown,
     turn: Promise<unknown> | undefined,
-    deadlineMs: number,
-    signal: AbortSignal | undefined,
-    attempt: Attempt<Result>,
+    endTurn: () => void,
   ): Promise<Result> {
+    const { application, deadlineMs, signal, attempt } = call;
     const remainingMs = (): number => Math.max(0, deadlineMs - this.#clock.now());
     let error = firstError;
     if (turn !== undefined) await this.#wait(remainingMs(), signal, turn);
@@ -76,10 +97,19 @@ export class SwitchWaits {
       if (remainingMs() < 2 * retryMs) throw error;
       const hasJustWaited = turn !== undefined && error === firstError;
       if (!hasJustWaited) await this.#wait(retryMs, signal);
+      const response = attempt(remainingMs());
+      if (this.#switched.has(application) && this.#hasRoom()) {
+        endTurn();
+        return response.catch((next: unknown) => this.#enqueue(call, next));
+      }
       try {
-        return await attempt(remainingMs());
+        const result = await response;
+        this.#switched.add(application);
+        return result;
       } catch (next) {
+        if (isThrownByApplication(next)) this.#switched.add(application);
         if (!isUnknown(next)) throw next;
+        this.#switched.delete(application);
         error = next;
       }
     }
@@ -103,4 +133,8 @@ export class SwitchWaits {
 
 function isUnknown(error: unknown): boolean {
   return isSynodError(error) && error.code === 'SYNOD_UNKNOWN_OPERATION';
+}
+
+function isThrownByApplication(error: unknown): boolean {
+  return isSynodError(error) && ['SYNOD_OPERATION_FAILED', 'SYNOD_QUERY_FAILED'].includes(error.code);
 }

@@ -94,7 +94,7 @@ export class Client extends BaseClient {
     const { unanswered } = options;
     this.#gateway = gateway;
     this.#switchWaits = {
-      operations: new SwitchWaits(gateway.clock),
+      operations: new SwitchWaits(gateway.clock, () => this.#session.inFlight < this.inFlightMax),
       queries: new SwitchWaits(gateway.clock),
     };
     this.#session = new Session(name, gateway, this.inFlightMax, unanswered);

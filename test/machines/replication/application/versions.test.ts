@@ -334,6 +334,23 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(await releases.drive(whenIdle)).to.include({ balance: 32 });
     });
 
+    it('sends a long queue of waiting operations in order, without a round trip for each', async () => {
+      await using releases = await Releases.start(protocol, '1');
+      const client = await releases.drive(releases.cluster.client({ inFlightMax: 400 }));
+      await releases.credit();
+      await releases.roll('2 1', [0, 1]);
+      const doubled: Promise<number>[] = [];
+      for (const _ of [1, 2, 3]) {
+        for (let count = 0; count < 300; count++)
+          doubled.push(client.execute(accountOf('2 1'), ['double', 'waiting'], { timeoutMs: 1500 }));
+        await releases.wait(20);
+      }
+      await releases.close([2]);
+      await releases.start('2 1', [2]);
+      const balances = await releases.drive(Promise.all(doubled));
+      expect(balances).to.deep.equal(doubled.map((_, index) => 2 ** (index + 1)));
+    });
+
     it('ends the wait for a switch as soon as the signal is aborted, and leaves the key unused', async () => {
       await using releases = await Releases.start(protocol, '1');
       const client = await releases.client();
