@@ -89,10 +89,13 @@ const UNSTORED: readonly unknown[] = [
   'PackError',
 ];
 
-/** Returns whether an actor, or one that it waited for, has failed because of a value. Its work may have succeeded. */
+/**
+ * Returns whether an actor, or one that it waited for, has failed because of a value, or because a function would have
+ * dropped a step or an event. Its work may have succeeded.
+ */
 export function isFailureToStore(thrown: unknown): boolean {
   const { code, name } = Object(firstFailureOf(thrown));
-  return UNSTORED.includes(code ?? name);
+  return UNSTORED.includes(code ?? name) || name === 'DroppedWorkError';
 }
 
 /** The receiver of a request has no transition for the event in its current state, so it will never reply. */

@@ -30,7 +30,7 @@ import { OperatorRetries } from './operator-retries.ts';
 import { PLAIN_HOST } from './plain-host.ts';
 import { type Difference, Progress } from './progress.ts';
 import { Room } from './room.ts';
-import { BadStepError } from './scope.ts';
+import { BadStepError, DroppedWorkError } from './scope.ts';
 import type { Result } from './step-log.ts';
 import { StepLog } from './step-log.ts';
 import { StepRegistrar } from './step-registrar.ts';
@@ -332,11 +332,11 @@ export class Driver implements HostedDriver {
     const { end, waiting, isCancelled, last } = this.#progress.execution;
     if (end === undefined && waiting.size === 0)
       this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
-    if (this.#fatal !== undefined) this.#fail(this.#fatal.error);
+    if (this.#fatal !== undefined) return this.#fail(this.#fatal.error);
     const endsByCancellation = isCancelled && isCancellation(end?.error);
     if (end?.status === 'error' && !endsByCancellation) {
       if (this.#children.has(FAILURE)) return false;
-      if (!this.#inputs.mustBeStored) this.#fail(end.error);
+      if (!this.#inputs.mustBeStored) return this.#fail(end.error);
       // A failure rolls its macrostep back, so this one is stored first, and a timer fails the actor in the next.
       this.#children.schedule(FAILURE, this.#nowMs(), { after: this.#log.indexOf(last?.key ?? '') });
       return false;
@@ -353,7 +353,13 @@ export class Driver implements HostedDriver {
     return hasResult;
   }
 
-  #fail(error: unknown): never {
+  /** Throws the error, unless a parent must not see it. */
+  #fail(error: unknown): false {
+    const isInvoked = this.#host !== PLAIN_HOST && parentOf(this.#scope.self) !== undefined;
+    if (isInvoked && error instanceof DroppedWorkError) {
+      this.#host.failMacrostep(error);
+      return false;
+    }
     for (const child of this.#children.ids) this.#children.disown(child);
     this.#close('failed');
     throw error;

@@ -9,7 +9,7 @@ import { type CallName, describeCall, isCancellation, type StepsDefinition } fro
 import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
 import { methodsFor, type Request } from './requests.ts';
-import { BadStepError, captureContext } from './scope.ts';
+import { BadStepError, captureContext, DroppedWorkError } from './scope.ts';
 import { keyOf, type Result, type StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 import { hasResult, isOpen } from './step-states.ts';
@@ -220,7 +220,7 @@ export class Execution {
     for (const call of [...this.handledFailures, ...this.failures, ...this.waiting.values()]) {
       const problem = this.#problemAtReturn(call);
       if (problem === undefined) continue;
-      this.#end = { status: 'error', error: new BadStepError(`the ${describeCall(call.step)}`, problem) };
+      this.#end = { status: 'error', error: new DroppedWorkError(`the ${describeCall(call.step)}`, problem) };
       return;
     }
   }

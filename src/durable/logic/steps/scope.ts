@@ -27,6 +27,9 @@ export class BadStepError extends SynodError {
   }
 }
 
+/** A function would drop a step or an event. No other actor may fall back, because the function's work has not failed. */
+export class DroppedWorkError extends BadStepError {}
+
 /** @throws BadStepError if the body of a durable function is running. */
 export function checkNotInBody(what: string, problem: 'repeated' | 'service' = 'repeated'): void {
   if (scope.getStore()?.part === 'body') throw new BadStepError(what, problem);

@@ -11,7 +11,7 @@ import { EventTooLargeError } from './errors.ts';
 import type { StepsHost } from './host.ts';
 import type { ReceiveRequest } from './requests.ts';
 import type { Room } from './room.ts';
-import { BadStepError } from './scope.ts';
+import { DroppedWorkError } from './scope.ts';
 import type { Result } from './step-log.ts';
 
 /** The events that a function has not received yet. */
@@ -86,7 +86,7 @@ export class UnreceivedEvents {
   /**
    * Removes the oldest event that one of the calls accepts, and returns the result for that call.
    * @param overtaken See `Execution.overtaken`.
-   * @throws BadStepError if that call has probably lost a race. The event then stays.
+   * @throws DroppedWorkError if that call has probably lost a race. The event then stays.
    */
   take(
     receivers: readonly Call<ReceiveRequest>[],
@@ -181,5 +181,5 @@ function checkNoRival(call: Call, receivers: readonly Call<ReceiveRequest>[], ev
   const { name, id } = call.step;
   const namesakes = receivers.filter(({ step }) => step.name === name && step.id === id);
   if (namesakes.some((other) => other !== call && wouldConsume(other, event)))
-    throw new BadStepError(`the ${describeCall(call.step)}`, 'overtaken');
+    throw new DroppedWorkError(`the ${describeCall(call.step)}`, 'overtaken');
 }
