@@ -74,7 +74,7 @@ export class StepsShiftedError extends SynodError {
     super(
       'SYNOD_STEPS_CHANGED',
       `the function '${name}' has another call in the place of the stored ${describeCall(stored)}. ` +
-        'Calls with one name and id are told apart by their order, which seems to have changed. Give a new call its own name or id. ' +
+        'Calls with one name and id are told apart by their order, which seems to have changed. Give a new call its own name. ' +
         'To keep the old code for this run, raise the version and list the old function in `previous`',
     );
   }

@@ -120,6 +120,22 @@ describe('a deploy that changes steps with the same name', () => {
       expect(await whyStranded()).to.contain('has another call in the place of');
     });
 
+  it('continues the run if the edited code of a step mentions the name of that step', async () => {
+    const { ran, does } = recorder();
+    const log = (..._: unknown[]): void => {};
+    const before = fromSteps(({ step }) => step('charge', never));
+    const after = fromSteps(({ step }) =>
+      step('charge', ({ attempt }) => {
+        log('charge', attempt);
+        does('charge')();
+      }),
+    );
+    const { system, output } = await started(never as never, { machines: { run: before } });
+    await system.deploy({ machines: { run: after } });
+    await output();
+    expect(ran).to.deep.equal(['charge']);
+  });
+
   it('continues the run if it only edits their code, or adds one at the end', async () => {
     const { deploy, notifies, output, ran } = await notifying();
     await deploy(notifies('legal', 'warehouse', 'carrier'));

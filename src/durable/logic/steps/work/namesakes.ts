@@ -9,12 +9,17 @@ export type Fingerprint = Pick<StoredStep, 'codeDigest' | 'namesakes'>;
 /** For each function, how often its text passes each string literal as the first of several arguments. */
 const literalCounts = new WeakMap<object, ReadonlyMap<string, number>>();
 
-function countLiteral(run: object, name: string): number {
-  const counts = literalCounts.getOrInsertComputed(run, () => {
-    const literals = Array.from(String(run).matchAll(/\(\s*(['"`])(.+?)\1\s*,/g), (match) => match[2]!);
-    return new Map(Array.from(Map.groupBy(literals, String), ([literal, { length }]) => [literal, length]));
-  });
-  return counts.get(name) ?? 0;
+function literalsOf(text: string): ReadonlyMap<string, number> {
+  const literals = Array.from(text.matchAll(/\(\s*(['"`])(.+?)\1\s*,/g), (match) => match[2]!);
+  return new Map(Array.from(Map.groupBy(literals, String), ([literal, { length }]) => [literal, length]));
+}
+
+/** Counts the calls with a name in a function's text. A step's own code makes no calls, even if it logs that name. */
+function countCalls(run: object, name: string, code: string): number {
+  const count = literalCounts.getOrInsertComputed(run, () => literalsOf(String(run))).get(name) ?? 0;
+  if (count <= 1) return 1;
+  const inCode = literalsOf(code).get(name) ?? 0;
+  return inCode > 0 && String(run).includes(code) ? Math.max(1, count - inCode) : count;
 }
 
 /**
@@ -39,8 +44,9 @@ export class Namesakes {
   note(step: StepName, content: unknown, stored: StoredStep | undefined): Fingerprint | undefined {
     const { job, run } = this.#definition;
     if (job !== undefined || content === undefined) return undefined;
-    const codeDigest = crc32(String(content)) | 0;
-    const namesakes = Math.max(1, countLiteral(run, step.name));
+    const code = String(content);
+    const codeDigest = crc32(code) | 0;
+    const namesakes = countCalls(run, step.name, code);
     // Older data lacks the digest.
     const isEdited = stored?.codeDigest !== undefined && stored.codeDigest !== codeDigest;
     if (isEdited && namesakes !== (stored.namesakes ?? 1)) this.shifted ??= step;
