@@ -41,7 +41,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
     },
     explore: {
       summary: 'Visit every state of a small cluster',
-      example: ['npx synod explore --protocol 2pc --until 1s'],
+      example: ['npx synod explore --protocol 2pc --operations 1 --surprises 0'],
       load: async () => (await import('./commands/explore-command.ts')).exploreCommand,
     },
     replay: {

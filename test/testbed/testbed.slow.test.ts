@@ -152,7 +152,8 @@ describe('a testbed with SSH and the packed package', () => {
       const stores = hosts.names.map((_, server) => `printStore ${server}\n`).join('');
       writeFileSync(project('tree.test'), generated.stdout + stores);
       const { status, stdout, stderr } = await finish(start('run tree.test', hosts.names.join()));
-      expect([status, stderr]).to.deep.equal([0, '']);
+      // Five hosts may take long enough to start that the command reports its progress.
+      expect([status, stderr.replace(/^synod: waiting for the watchdog .*\n/gm, '')]).to.deep.equal([0, '']);
       const puts = Array.from(generated.stdout.matchAll(/^put \d+ (\S+) (\S+)$/gm));
       const keys = new Set(puts.map(([, key]) => key));
       const written = new Set(puts.map(([, key, value]) => `${key}:${value}`));

@@ -211,6 +211,7 @@ function stepsOf({ context, children = {} }: SavedMachine, facts: ChildFacts): T
       idempotencyKey,
       keyDigest,
       codeDigest,
+      dataDigest,
       namesakes,
       callee,
       kept,

@@ -384,7 +384,7 @@ export class Execution {
       isReplayed: isFinished,
       message,
       context,
-      fingerprint: this.namesakes.note(step, request.content, stored),
+      fingerprint: this.namesakes.note(step, request, stored),
       promise: promise as CallPromise,
       settle,
     };

@@ -351,6 +351,8 @@ export interface StoredStep extends StepName {
   readonly keyDigest?: string;
   /** A checksum of the text of a step's code, or of the target and the event type of another call. Jobs and older data lack it. */
   readonly codeDigest?: number;
+  /** The same for the input or the event of a call, or the end of a sleep. */
+  readonly dataDigest?: number;
   /** How many calls with this name the text of the function had when the step started, if there were several. */
   readonly namesakes?: number;
   /** The actor of a `call` that has begun. That call never starts another. */

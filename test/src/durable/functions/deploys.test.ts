@@ -103,6 +103,19 @@ describe('a deploy that changes steps with the same name', () => {
       ],
     ],
     [
+      'inserts a call of the same machine with another input',
+      ({ call }) => call('run', 'charge', { input: 'price' }),
+      async ({ call }) => [
+        await call('run', 'charge', { input: 'fee' }),
+        await call('run', 'charge', { input: 'price' }),
+      ],
+    ],
+    [
+      'removes a sleep',
+      async ({ sleep }) => [await sleep('wait', 1e6), await sleep('wait', 1e9)],
+      ({ sleep }) => sleep('wait', 1e9),
+    ],
+    [
       'inserts a receive',
       ({ receive }) => receive('wait', { type: 'go' }),
       async ({ receive }) => [

@@ -1,10 +1,21 @@
+import { inspect } from 'node:util';
 import { crc32 } from 'node:zlib';
 import type { FunctionCode } from '../definition.ts';
+import type { Request } from '../requests.ts';
 import { keyOf } from '../step-log.ts';
 import type { StepName, StoredStep } from '../types.ts';
 
 /** Distinguishes a stored step from others with its name. */
-export type Fingerprint = Pick<StoredStep, 'codeDigest' | 'namesakes'>;
+export type Fingerprint = Pick<StoredStep, 'codeDigest' | 'dataDigest' | 'namesakes'>;
+
+/** Runs none of the user's code. Its default limits on depth and length bound the cost. */
+const INSPECTION = { customInspect: false, showProxy: true, breakLength: Number.POSITIVE_INFINITY } as const;
+
+/** Digests the input or the event of a call, or the end of a sleep. */
+function dataDigestOf({ kind, message, until }: Request): number | undefined {
+  const data = kind === 'sleep' ? until : message?.value;
+  return data === undefined ? undefined : crc32(inspect(data, INSPECTION)) | 0;
+}
 
 /** For each function, how often its text passes each string literal as the first of several arguments. */
 const literalCounts = new WeakMap<object, ReadonlyMap<string, number>>();
@@ -40,19 +51,26 @@ export class Namesakes {
     this.#definition = definition;
   }
 
-  /** @param content See `AnyRequest.content`. The text of code does not show the variables that the code reads. */
-  note(step: StepName, content: unknown, stored: StoredStep | undefined): Fingerprint | undefined {
+  /** The text of a step's code does not show the variables that the code reads. */
+  note(step: StepName, request: Request, stored: StoredStep | undefined): Fingerprint | undefined {
     const { job, run } = this.#definition;
-    if (job !== undefined || content === undefined) return undefined;
-    const code = String(content);
+    if (job !== undefined) return undefined;
+    const code = String(request.content ?? request.kind);
     const codeDigest = crc32(code) | 0;
+    const dataDigest = dataDigestOf(request);
     const namesakes = countCalls(run, step.name, code);
-    // Older data lacks the digest.
+    // Older data lacks the digests.
     const isEdited = stored?.codeDigest !== undefined && stored.codeDigest !== codeDigest;
-    if (isEdited && namesakes !== (stored.namesakes ?? 1)) this.shifted ??= step;
+    // Data may also differ without a deploy, as a random delay does, so it counts only together with the number of calls.
+    const hasOtherData = stored?.codeDigest !== undefined && stored.dataDigest !== dataDigest;
+    if ((isEdited || hasOtherData) && namesakes !== (stored.namesakes ?? 1)) this.shifted ??= step;
     if (isEdited || (stored === undefined && this.#departed.size > 0))
       this.#compare(step, codeDigest, stored?.codeDigest);
-    return namesakes === 1 ? { codeDigest } : { codeDigest, namesakes };
+    return {
+      codeDigest,
+      ...(dataDigest !== undefined && { dataDigest }),
+      ...(namesakes > 1 && { namesakes }),
+    };
   }
 
   #compare(step: StepName, codeDigest: number, storedDigest: number | undefined): void {
