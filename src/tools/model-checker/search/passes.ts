@@ -12,8 +12,8 @@ const FIRST_PASS_STATES_MAX = 100_000;
 export const LONG_PASS = { timers: 32, statesMax: 100_000 } as const;
 /** If the basic runs may never end, the long pass starts when they have this many states. */
 const STATES_BEFORE_LONG_PASS = 10_000;
-/** A pass in any order gets only one of this many turns while it reaches no new state of a node, or keeps timers from firing. */
-const STALE_TURNS = 6;
+/** A pass in any order that keeps all timers from firing soon only recombines known states. It gets one of this many turns. */
+const TIMERLESS_TURNS = 6;
 /** The work of the passes before the first walk. If they find a bug, they show a run with the fewest faults. */
 const HEAD_START = 100_000;
 const BASIC = { isBasic: true, batches: 0, overlaps: 0, retries: 0 } as const;
@@ -136,14 +136,13 @@ export class Passes {
 
   async #takeTurn(pass: Pass, statesMax: number): Promise<void> {
     const { track, results, search } = pass;
-    const { size: nodeStates } = this.#model.nodes;
     const hasEnded = await search.advance();
     const { states, space, leftOut, found } = search.result;
     if (found !== undefined) return;
     const sizes = [states, ...Array.from(this.#running, (each) => each.search.result.states)];
     const isCrowded = sizes.reduce((sum, size) => sum + size) > statesMax && states === Math.max(...sizes);
-    const isStale = this.#model.nodes.size === nodeStates || (space.timers === 0 && leftOut.timers > 0);
-    if (isStale && space.surprises === undefined) pass.skips = STALE_TURNS - 1;
+    const isTimerless = space.timers === 0 && leftOut.timers > 0;
+    if (isTimerless && space.surprises === undefined) pass.skips = TIMERLESS_TURNS - 1;
     if (hasEnded || isCrowded || states > pass.statesMax) this.#startNext(track, results);
     else this.#running.add(pass);
   }
