@@ -8,7 +8,7 @@ import { type Divergence, loadVerdicts, type Verdict, verdictsRecord } from './v
  * Each replica compares its digests with those of the others, and judges only itself. For each application:
  *
  * - A replica is *backed* if a majority of the voters has its digest at or after the slot of a difference. It keeps
- *   serving, and tells the other replica that it is outvoted.
+ *   serving, and informs the other replica that it is outvoted.
  * - A replica is *outvoted* if a backed replica says so, and the digests in that same report differ from its own.
  * - A replica that is neither *suspects* its data, and makes calls wait. After SUSPECTED_ROUNDS, the application is
  *   *disputed*, and its calls are rejected.
@@ -28,7 +28,7 @@ const LAST_RESORT_TIMEOUTS = 5;
 /** A replica is stranded after this many election timeouts. By then, an outvoted node has passed on the log that it has. */
 const STRANDED_TIMEOUTS = 2 * LAST_RESORT_TIMEOUTS;
 
-/** What a replica tells the others about its data. */
+/** What a replica reports to the others about its data. */
 export interface AgreementReport extends ChangeReport {
   /** The applications in which the sender is outvoted. */
   readonly outvotedIn?: readonly string[];

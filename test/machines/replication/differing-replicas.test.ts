@@ -28,7 +28,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
       ['follower', 2],
       ['leader', 0],
     ] as const)
-      it(`stops serving if it is a ${role}, while the others go on`, async () => {
+      it(`stops serving if it is a ${role}, while the others continue`, async () => {
         await using test = await start();
         await test.spoil([odd]);
         const { leader, nodes, differences } = await test.status();

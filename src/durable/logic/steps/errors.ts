@@ -74,7 +74,7 @@ export class StepsShiftedError extends SynodError {
     super(
       'SYNOD_STEPS_CHANGED',
       `the function '${name}' has another call in the place of the stored ${describeCall(stored)}. ` +
-        'Calls with one name and id are told apart by their order, which seems to have changed. Give a new call its own name. ' +
+        'Calls with one name and id are distinguished by their order, which seems to have changed. Give a new call its own name. ' +
         'To keep the old code for this run, raise the version and list the old function in `previous`',
     );
   }
@@ -119,7 +119,7 @@ function declarationsFor({ step: { name, number }, isBeforeCancellation }: Start
     : `If the new step was inserted, pass it { added: true } to run it now, or ${skip}`;
   return number === undefined
     ? declarations
-    : `${declarations}. Calls with one name are told apart by their order, so an inserted one needs its own name or id`;
+    : `${declarations}. Calls with one name are distinguished by their order, so an inserted one needs its own name or id`;
 }
 
 /** The conditions must spare the steps that the function still reaches, or these would run again. */

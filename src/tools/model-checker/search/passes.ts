@@ -12,7 +12,10 @@ const FIRST_PASS_STATES_MAX = 100_000;
 export const LONG_PASS = { timers: 32, statesMax: 100_000 } as const;
 /** If the basic runs may never end, the long pass starts when they have this many states. */
 const STATES_BEFORE_LONG_PASS = 10_000;
-/** A pass in any order that keeps all timers from firing soon only recombines known states. It gets one of this many turns. */
+/**
+ * A pass in any order gets only one of this many turns if it has left out a timer because it allows none to fire. After a
+ * short time, such a pass only finds new combinations of known states.
+ */
 const TIMERLESS_TURNS = 6;
 /** The work of the passes before the first walk. If they find a bug, they show a run with the fewest faults. */
 const HEAD_START = 100_000;
