@@ -64,6 +64,8 @@ export interface ActorRecord {
   wasCancelled?: boolean;
   /** Whether a callee is a statechart that has failed in a state without a transition for a cancellation. */
   ignoresCancel?: boolean;
+  /** An actor that has waited for this one, was notified of its present failure, and has then stopped waiting. */
+  handledBy?: ActorKey | undefined;
 
   // The remaining fields are stored as separate records.
 
@@ -131,6 +133,7 @@ type PackedRecord = [
   hasParkedCancel?: boolean,
   ignoresCancel?: boolean,
   keyGeneration?: number,
+  handledBy?: ActorKey,
 ];
 
 const ERROR = 4;
@@ -143,6 +146,7 @@ const CALLER = 19;
 const HAS_PARKED_CANCEL = 20;
 const IGNORES_CANCEL = 21;
 const KEY_GENERATION = 22;
+const HANDLED_BY = 23;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -172,6 +176,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   if (record.hasParkedCancel) fields[HAS_PARKED_CANCEL] = true;
   if (record.ignoresCancel) fields[IGNORES_CANCEL] = true;
   if (record.keyGeneration) fields[KEY_GENERATION] = record.keyGeneration;
+  if (record.handledBy !== undefined) fields[HANDLED_BY] = record.handledBy;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -206,6 +211,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     hasParkedCancel,
     ignoresCancel,
     keyGeneration,
+    handledBy,
   ] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
@@ -232,6 +238,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (hasParkedCancel) record.hasParkedCancel = true;
   if (ignoresCancel) record.ignoresCancel = true;
   if (keyGeneration) record.keyGeneration = keyGeneration;
+  if (handledBy) record.handledBy = handledBy;
   if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());

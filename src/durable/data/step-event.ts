@@ -4,7 +4,7 @@ import { storedWaitOf } from '../logic/responses.ts';
 import { DUE, type DueEvent, FAILURE, labelOf } from '../logic/steps/definition.ts';
 import { thrownReceiveOf } from '../logic/steps/step-log.ts';
 import type { StepsContext, StoredStep } from '../logic/steps/types.ts';
-import { keyAddressOf, withoutKeyAddress } from '../logic/steps/work/event-keys.ts';
+import { asSent, keyAddressOf } from '../logic/steps/work/event-keys.ts';
 import { type ActorKey, isInvocationPath, namesOf } from '../messages/addresses.ts';
 import { isOutcome } from '../messages/child-events.ts';
 import type { EventOperation } from '../messages/operations/event.ts';
@@ -71,7 +71,7 @@ export function* keptEventsOf(actor: ActorKey, snapshot: SnapshotLog | undefined
     if (thrown !== undefined)
       yield { operation: operationOf(thrown.output, context.thrownEvent?.keyAddress), isThrown: true };
     for (const event of context.events.filter(({ type }) => type !== CANCEL))
-      yield { operation: operationOf(withoutKeyAddress(event), keyAddressOf(event)), isThrown: false };
+      yield { operation: operationOf(asSent(event), keyAddressOf(event)), isThrown: false };
   }
 }
 

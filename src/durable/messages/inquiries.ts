@@ -1,4 +1,4 @@
-import { type ActorKey, REVISION, type Revision } from './addresses.ts';
+import { type ActorKey, REVISION, type Revision, type Watcher } from './addresses.ts';
 import { type DeadLetterNotice, NOTICE } from './dead-letters.ts';
 import {
   type Encoded,
@@ -111,6 +111,14 @@ export interface FailedRelations {
   readonly cancellation: 'cleansUp' | 'ignored' | undefined;
   /** The actors for whose results its calls may ask again. */
   readonly callees: readonly ActorKey[];
+  /** The actors for whose reply or output it is still waiting. */
+  readonly awaited: readonly ActorKey[];
+  /** The invocations of other actors that were notified of the failure while they waited for a reply or the output. */
+  readonly waiters: readonly Watcher[];
+  /** The invocation whose request has caused the failure. */
+  readonly requester: Watcher | undefined;
+  /** See `ActorRecord.handledBy`. */
+  readonly handledBy: ActorKey | undefined;
 }
 
 export interface DeadLetterPage {

@@ -7,8 +7,8 @@ import { fromStored } from '../data/stored-snapshot.ts';
 import type { UserData } from '../data/user-data.ts';
 import { neededCallsOf } from '../logic/steps/needed-calls.ts';
 import type { StepsContext, StoredStep } from '../logic/steps/types.ts';
-import { type ActorKey, uniqueName } from '../messages/addresses.ts';
-import type { PackedDescription } from '../messages/inquiries.ts';
+import { type ActorKey, keyOf, uniqueName, type Watcher } from '../messages/addresses.ts';
+import type { FailedRelations, PackedDescription } from '../messages/inquiries.ts';
 import type { ActorFinder } from './actor-reader.ts';
 
 /** The callees of a wide caller share one read of its snapshot. This many callers are remembered. */
@@ -22,7 +22,7 @@ const REASONS = {
   cancelled: 'was cancelled',
 } as const;
 
-/** Explains why a bulk retry has left out a failed callee. */
+/** Explains why a bulk retry has left out a failed actor. */
 export class FailureHandledError extends SynodError {
   constructor(actor: ActorKey, caller: ActorKey, reason: keyof typeof REASONS) {
     super(
@@ -38,53 +38,70 @@ type Relative = Pick<PackedDescription, 'summary' | 'caller' | 'relations'>;
 interface Caller extends Relative {
   /** The unique names of the callees whose results a retry of this actor can use. */
   readonly needed: ReadonlySet<string>;
+  /** The addresses of its invocations that are waiting for other actors. */
+  readonly waiting: ReadonlySet<string>;
+}
+
+interface Verdict extends Pick<FailedRelations, 'callees' | 'awaited'> {
+  readonly handled: FailureHandledError | undefined;
 }
 
 /**
- * Decides which failed callees one bulk retry leaves out. A callee is retried only if its failure has made all its callers
- * fail, up to one that is cleaning up after a cancellation. The callers are read instead of notifying their callees,
- * because a compensation could start before such a message has arrived.
+ * Decides which failed actors one bulk retry leaves out. An actor is retried only if its failure has made all its callers
+ * fail, up to one that is cleaning up after a cancellation. An actor that waits for its reply or output counts as a caller.
+ * The callers are read instead of notifying their callees, because a compensation could start before such a message has
+ * arrived.
  */
 export class CallerCheck {
   readonly #reader: ActorFinder;
   readonly #data: UserData;
   readonly #wait: WaitOptions | undefined;
+  readonly #isSkipping: boolean;
   /** The least recently used comes first. */
   readonly #callers = new Map<string, Promise<Caller | undefined>>();
 
-  constructor(reader: ActorFinder, data: UserData, wait: WaitOptions | undefined) {
+  constructor(reader: ActorFinder, data: UserData, wait: WaitOptions | undefined, isSkipping = false) {
+    this.#isSkipping = isSkipping;
     this.#reader = reader;
     this.#data = data;
     this.#wait = wait;
   }
 
-  /** Resolves with the reason to leave out an actor, if there is one, and with the callees that precede it otherwise. */
-  async check(
-    key: ActorKey,
-  ): Promise<{ handled: FailureHandledError | undefined; callees: readonly ActorKey[] }> {
+  /** Resolves with the reason to leave out an actor, if there is one, and with the actors that precede it otherwise. */
+  async check(key: ActorKey): Promise<Verdict> {
     const actor = await this.#reader.find(key, this.#wait, true);
     const handled = actor?.summary.status === 'error' ? await this.#reasonFor(key, actor) : undefined;
-    return { handled, callees: actor?.relations?.callees ?? [] };
+    const { callees = [], awaited = [] } = actor?.relations ?? {};
+    return { handled, callees, awaited };
   }
 
   async #reasonFor(key: ActorKey, actor: Relative): Promise<FailureHandledError | undefined> {
     // Without incarnations, which only the relations of a failed actor have, reused ids can form a cycle.
     const visited = new Set<string>();
-    let name = uniqueName(key);
-    let callee = actor;
-    let mayCleanUp = true;
-    while (callee.caller !== undefined && !visited.has(name)) {
+    const pending = [{ name: uniqueName(key), callee: actor, mayCleanUp: true }];
+    for (const { name, callee, mayCleanUp } of pending) {
+      if (visited.has(name)) continue;
       visited.add(name);
-      const cancellation = callee.relations?.cancellation;
-      if (cancellation === 'cleansUp' && mayCleanUp) return undefined;
-      if (cancellation === 'ignored') mayCleanUp = false;
-      const caller = await this.#callerAt(callee.caller);
-      const reason = reasonOf(name, callee, caller);
-      if (reason !== undefined) return new FailureHandledError(key, callee.caller, reason);
-      name = uniqueName(callee.caller);
-      callee = caller!;
+      const { cancellation, handledBy } = callee.relations ?? {};
+      if (cancellation === 'cleansUp' && mayCleanUp) continue;
+      if (handledBy !== undefined) return new FailureHandledError(key, handledBy, 'handled');
+      for (const [dependent, waiter] of this.#dependentsOf(callee)) {
+        const caller = await this.#callerAt(dependent);
+        const reason = reasonOf(name, callee, caller, waiter);
+        if (reason !== undefined) return new FailureHandledError(key, dependent, reason);
+        const stillMayCleanUp = mayCleanUp && cancellation !== 'ignored';
+        pending.push({ name: uniqueName(dependent), callee: caller!, mayCleanUp: stillMayCleanUp });
+      }
     }
     return undefined;
+  }
+
+  /** Yields the actors that were notified of a failure, each with its invocation unless it is the caller. */
+  *#dependentsOf({ caller, relations }: Relative): Generator<[ActorKey, Watcher?]> {
+    if (caller !== undefined) yield [caller];
+    for (const waiter of relations?.waiters ?? []) yield [keyOf(waiter), waiter];
+    // A skip drops the request.
+    if (relations?.requester && !this.#isSkipping) yield [keyOf(relations.requester), relations.requester];
   }
 
   #callerAt(key: ActorKey): Promise<Caller | undefined> {
@@ -99,10 +116,11 @@ export class CallerCheck {
   async #read(key: ActorKey): Promise<Caller | undefined> {
     const found = await this.#reader.find(key, this.#wait);
     if (found === null) return undefined;
-    const { summary, caller, relations, snapshot } = found;
+    const { summary, caller, relations, snapshot, waits = [] } = found;
     const calls = summary.status === 'error' && snapshot !== undefined ? this.#neededCallsIn(snapshot) : [];
     const needed = new Set(calls.map(({ callee }) => uniqueName(callee!)));
-    return { summary, needed, ...(caller && { caller }), ...(relations && { relations }) };
+    const waiting = new Set(waits.map(([address]) => address));
+    return { summary, needed, waiting, ...(caller && { caller }), ...(relations && { relations }) };
   }
 
   #neededCallsIn(snapshot: Uint8Array): StoredStep[] {
@@ -117,11 +135,13 @@ function reasonOf(
   name: string,
   callee: Relative,
   caller: Caller | undefined,
+  waiter: Watcher | undefined,
 ): keyof typeof REASONS | undefined {
   // A caller that is deleted before it has returned cancels its callees.
   if (caller === undefined) return 'gone';
   if (caller.summary.status === 'done') return 'done';
   if (caller.summary.status !== 'error') return 'active';
+  if (waiter !== undefined) return caller.waiting.has(waiter.path[0]!) ? undefined : 'handled';
   const own = caller.relations?.own;
   const owner = callee.relations?.owner;
   if (own && owner && own !== owner) return 'gone';

@@ -22,6 +22,7 @@ import type { ActorFilter, ActorSummary, RetryActorOptions, RetryAllOptions, Ret
 interface Caller {
   readonly actor: ActorSummary;
   readonly callees: readonly ActorKey[];
+  readonly awaited?: readonly ActorKey[];
 }
 
 const OPTIONS = optionsOf<RetryActorOptions>({ ...WAIT_RULES, skip: flag });
@@ -87,14 +88,14 @@ export async function retryActors(
     counts[error === undefined ? 'retried' : 'failed'] += 1;
     onProgress?.({ ...counts }, actor, error);
   };
-  const callerCheck = new CallerCheck(reader, client.data, wait);
+  const callerCheck = new CallerCheck(reader, client.data, wait, skip);
   await forEachActor(reader.select({ ...filter, status: 'error' }, wait), async (actor) => {
-    const { handled, callees } = await callerCheck.check(keyOf(actor));
+    const { handled, callees, awaited } = await callerCheck.check(keyOf(actor));
     if (handled !== undefined) {
       counts.handled = (counts.handled ?? 0) + 1;
       onProgress?.({ ...counts }, actor, handled);
-    } else if (callees.length > 0) {
-      callers.push({ actor, callees });
+    } else if (callees.length > 0 || awaited.length > 0) {
+      callers.push({ actor, callees, awaited });
     } else {
       await retry(actor);
     }
@@ -103,7 +104,7 @@ export async function retryActors(
   const levels = levelsOf(
     callers,
     ({ actor }) => uniqueName(keyOf(actor)),
-    ({ callees }) => callees.map(uniqueName),
+    ({ callees, awaited = [] }) => [...callees, ...awaited].map(uniqueName),
   );
   for (const level of levels) await forEachActor(level, ({ actor, callees }) => retry(actor, callees));
   return counts;

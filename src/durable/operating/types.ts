@@ -279,8 +279,8 @@ export interface RetryCounts {
   /** The number of actors that failed again, or could not be resumed. */
   readonly failed: number;
   /**
-   * The number of callees that were left out, because their caller has handled the failure, has finished, or is still
-   * running. Includes the failed descendants of those callees. Omitted if it is 0.
+   * The number of actors that were left out, because their caller, or an actor that waited for their reply or output, has
+   * handled the failure, has finished, or is still running. Includes their failed descendants. Omitted if it is 0.
    */
   readonly handled?: number;
 }

@@ -35,7 +35,7 @@ export class DataCodec {
    *
    * @param onLoss Called for each part of the value that will not round-trip. If the callback throws, packing
    * stops and the error is rethrown unchanged.
-   * @param onGetter Called for each getter of a plain object, except within an error or the data of a codec. It may
+   * @param onGetter Called for each getter of a plain object or an array, except within an error or the data of a codec. It may
    * throw like `onLoss`.
    * @throws PackError if a getter, a proxy, a `toJSON` method or a codec throws (see `cause`), or if the
    * value is nested more than 100,000 levels deep.

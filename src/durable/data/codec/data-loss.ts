@@ -27,7 +27,7 @@ export interface DataLoss {
   readonly wasAccepted: boolean;
 }
 
-/** Receives the path of a getter of a plain object, whose current value is stored. */
+/** Receives the path of a getter of a plain object or an array, whose current value is stored. */
 export type GetterListener = (path: Path) => void;
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;

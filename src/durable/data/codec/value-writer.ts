@@ -169,6 +169,7 @@ export class ValueWriter {
       return;
     }
     const keys = Object.keys(array).concat(hiddenKeys);
+    this.#reportGetters(array, keys);
     this.#tokens.addObject(tags.KEYED_ARRAY, array);
     this.#tokens.addCount(length);
     this.#tokens.addShape(keys);

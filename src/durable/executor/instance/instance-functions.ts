@@ -7,7 +7,7 @@ import { RELEASE } from '../../logic/steps/definition.ts';
 import { FunctionTooLargeError } from '../../logic/steps/errors.ts';
 import type { Change, HostedDriver, Space, StepsHost } from '../../logic/steps/host.ts';
 import { HEADROOM_BYTES } from '../../logic/steps/room.ts';
-import { keyAddressOf, withoutKeyAddress } from '../../logic/steps/work/event-keys.ts';
+import { asSent, keyAddressOf } from '../../logic/steps/work/event-keys.ts';
 import { type ActorKey, type ChildPath, hasNamedKeys } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
@@ -201,7 +201,7 @@ export class InstanceFunctions implements StepsHost {
   }
 
   deadLetter(actor: AnyActorRef, event: EventObject, reason: DeadLetterReason): void {
-    this.#options.deadLetter?.(this.#addresses.pathOf(actor), withoutKeyAddress(event), reason);
+    this.#options.deadLetter?.(this.#addresses.pathOf(actor), asSent(event), reason);
     this.freeKey(keyAddressOf(event));
   }
 

@@ -1,6 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { CANCEL } from '../../../../actors/xstate/machines.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
+import { ActorFailedError } from '../actor-errors.ts';
 import { REPLY_TO } from '../responses.ts';
 import type { Attempts } from '../retry/progress.ts';
 import type { Cancellation, Ending } from './cancellation.ts';
@@ -13,7 +14,7 @@ import type { Result, StepLog } from './step-log.ts';
 import type { OpenStep } from './step-states.ts';
 import type { UnreceivedEvents } from './unreceived-events.ts';
 import type { Callees } from './work/callees.ts';
-import { keyAddressOf, withKeyAddress, withoutKeyAddress } from './work/event-keys.ts';
+import { asLate, asSent, keyAddressOf, withKeyAddress } from './work/event-keys.ts';
 import type { StepChildren } from './work/step-children.ts';
 import type { StepKeys } from './work/step-keys.ts';
 
@@ -33,7 +34,7 @@ interface DriverInputsOptions {
 /** Adds the results, timers and events of a function to its log, and lets the function continue on them. */
 export class DriverInputs {
   /** What has woken the function last. */
-  #cause: 'load' | 'result' | 'event' | 'failure' = 'load';
+  #cause: 'load' | 'result' | 'event' | 'failure' | 'failedActor' = 'load';
   /** The event of the current input, as it is kept. */
   #arrived: EventObject | undefined;
   /** The address of that event's idempotency key, until the function has had a chance to receive the event. */
@@ -67,6 +68,7 @@ export class DriverInputs {
   /**
    * Whether the last input must be stored before the function may fail, which rolls the actor's macrostep
    * back. An event fails it immediately, as in a statechart, unless the error is that of an earlier step.
+   * So does the failure of an awaited actor. The function then still waits, and its retry sends no second request.
    */
   get mustBeStored(): boolean {
     if (this.#cause !== 'event') return this.#cause === 'result';
@@ -81,8 +83,11 @@ export class DriverInputs {
     if (isOutcome(event)) {
       const key = this.#log.openKeys.get(event.actorId);
       this.#cause = 'result';
+      if (key === undefined) return;
       // The result of a step is a copy already, and the function receives a copy of any result.
-      if (key !== undefined) this.addResult(key, endingOf(event) as Result);
+      const result = endingOf(event) as Result;
+      if (reportsFailedActor(this.#log.openStepOf(key), result)) this.#cause = 'failedActor';
+      this.addResult(key, result);
     } else if (event.type === DUE) {
       const { child, isEarly } = event as DueEvent;
       const key = this.#log.openKeys.get(child);
@@ -94,7 +99,9 @@ export class DriverInputs {
     } else {
       this.#cause = event.type === CANCEL ? 'result' : 'event';
       this.#arrivedKey = this.#host.keyAddressOf(event);
-      this.#events.add(withKeyAddress(event, this.#arrivedKey));
+      const kept = withKeyAddress(event, this.#arrivedKey);
+      const nowMs = this.#nowMs();
+      this.#events.add(this.#progress.hasOverdueLoser(nowMs) ? asLate(kept, nowMs) : kept);
       this.#arrived = this.#events.list.at(-1);
     }
   }
@@ -181,11 +188,12 @@ export class DriverInputs {
   /** Completes the `receive` that matches the oldest event, if any. */
   #passEvent(): boolean {
     if (this.#events.list.length === 0) return false;
-    const taken = this.#events.take(this.#progress.receivers, this.#progress.execution.overtaken);
+    const { receivers, execution } = this.#progress;
+    const taken = this.#events.take(receivers, execution.overtaken, this.#log);
     if (taken === undefined) return false;
     const { call, result } = taken;
     const event = result.output as EventObject | undefined;
-    this.#end(call.key, event === undefined ? result : { ...result, output: withoutKeyAddress(event) });
+    this.#end(call.key, event === undefined ? result : { ...result, output: asSent(event) });
     if (event !== undefined && event !== this.#arrived) {
       // The key of a request keeps the error of the actor.
       this.#early = { key: call.key, keyAddress: REPLY_TO in event ? undefined : keyAddressOf(event) };
@@ -207,6 +215,10 @@ export class DriverInputs {
     if (this.#cancellation.withholds(key, ending, isInDoubt)) return;
     execution.store(key, { ...ending, endedAt: this.#nowMs() });
   }
+}
+
+function reportsFailedActor({ kind }: OpenStep, { error }: Result): boolean {
+  return (kind === 'request' || kind === 'output') && error instanceof ActorFailedError;
 }
 
 /** Adds what only the child knows about the attempts of a `step`, because that child is about to be removed. */

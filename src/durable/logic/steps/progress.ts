@@ -157,11 +157,19 @@ export class Progress {
     return isBlocked && openSteps.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
   }
 
+  /** Returns whether the loser of a race is past its timeout, and is still open only for an event that has arrived in time. */
+  hasOverdueLoser(nowMs: number): boolean {
+    if (this.#events.list.length === 0) return false;
+    return this.#log.openSteps.some(
+      (step) => step.dueAt !== undefined && step.dueAt <= nowMs && this.#isLoserWithEvent(keyOf(step)),
+    );
+  }
+
   /** The loser of a race consumes no event, but must not miss one that has arrived in time if the function awaits it again. */
   #isLoserWithEvent(key: string): boolean {
     const call = this.execution.waiting.get(key);
     if (call === undefined || !receivesEvent(call)) return false;
-    return call.promise.hasLostRace && this.#events.hasEventFor(call);
+    return call.promise.hasLostRace && this.#events.hasEventFor(call, this.#log.get(key)?.dueAt);
   }
 
   #newExecution(): Execution {

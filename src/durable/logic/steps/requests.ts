@@ -29,7 +29,7 @@ import type {
   Steps,
   WaitingOptions,
 } from './types.ts';
-import { withoutKeyAddress } from './work/event-keys.ts';
+import { asSent } from './work/event-keys.ts';
 
 interface AnyRequest {
   readonly options: (WaitingOptions & CancellableOptions) | undefined;
@@ -188,7 +188,7 @@ export function methodsFor(
       checkOptions(RECEIVE_OPTIONS, options);
       const { type, where = () => true, timeoutMs } = options;
       const accepts = (event: EventObject): boolean => {
-        const verdict: unknown = where(withoutKeyAddress(event));
+        const verdict: unknown = where(asSent(event));
         checkOption(VERDICT, verdict, 'the result of where');
         return Boolean(verdict);
       };

@@ -12,7 +12,8 @@ import type { StepsHost } from './host.ts';
 import type { ReceiveRequest } from './requests.ts';
 import type { Room } from './room.ts';
 import { DroppedWorkError } from './scope.ts';
-import type { Result } from './step-log.ts';
+import type { Result, StepLog } from './step-log.ts';
+import { isTooLate } from './work/event-keys.ts';
 
 /** The events that a function has not received yet. */
 export class UnreceivedEvents {
@@ -79,8 +80,8 @@ export class UnreceivedEvents {
     this.list = [...this.list, event === given ? event : Object.freeze(event)];
   }
 
-  hasEventFor(call: Call<ReceiveRequest>): boolean {
-    return this.list.some((event) => wouldConsume(call, event));
+  hasEventFor(call: Call<ReceiveRequest>, dueAt: number | undefined): boolean {
+    return this.list.some((event) => !isTooLate(event, dueAt) && wouldConsume(call, event));
   }
 
   /**
@@ -91,11 +92,13 @@ export class UnreceivedEvents {
   take(
     receivers: readonly Call<ReceiveRequest>[],
     overtaken: WeakSet<Call>,
+    log: StepLog,
   ): { readonly call: Call; readonly result: Result } | undefined {
     if (receivers.length === 0) return undefined;
     for (const [index, event] of this.list.entries()) {
       for (const call of receivers) {
         if (!call.request.types.includes(event.type)) continue;
+        if (isTooLate(event, log.stepOf(call.key).dueAt)) continue;
         let result: Result = { status: 'done', output: event };
         try {
           if (!call.request.accepts(event)) continue;

@@ -1,10 +1,12 @@
 import type { Queue } from '../../../../machines/shared/queue.ts';
 import {
   type ActorKey,
+  isInvocationPath,
   isKeptPath,
   keptPath,
   keyOf,
   namesOf,
+  uniqueName,
   type Watcher,
 } from '../../messages/addresses.ts';
 import type { EndOperation } from '../../messages/operations/event.ts';
@@ -86,4 +88,18 @@ export class KeptCallees {
 /** Returns whether a watcher is the link from a callee to a caller for which it is kept. */
 export function isKeptLink({ path, isLink }: Watcher): boolean {
   return isLink === true && isKeptPath(path);
+}
+
+/**
+ * Selects the invocations that were notified of an actor's failure while they waited for its reply or output. Leaves out
+ * the calls, for which the actor is kept.
+ * @param watchers All watchers of that actor.
+ */
+export function notifiedWaitersOf(candidates: readonly Watcher[], watchers: readonly Watcher[]): Watcher[] {
+  const notified = candidates.filter(
+    ({ isNotified, path }) => isNotified && isInvocationPath(path) && !isKeptPath(path),
+  );
+  if (notified.length === 0) return notified;
+  const callers = new Set(watchers.filter(isKeptLink).map((link) => uniqueName(keyOf(link))));
+  return notified.filter((waiter) => !callers.has(uniqueName(keyOf(waiter))));
 }

@@ -219,6 +219,7 @@ function clearFailure(directory: Directory, actor: ManagedActor): void {
   record.error = undefined;
   record.failedOperation = undefined;
   record.heldResponses = undefined;
+  record.handledBy = undefined;
   record.restarts = 0;
   record.restartMs = 0;
   directory.setStatus(actor, 'active');

@@ -1,4 +1,5 @@
 import { isKeptPath, keyOf } from '../../messages/addresses.ts';
+import { notifiedWaitersOf } from '../mailboxes/kept-callees.ts';
 import type { Handler } from './handler.ts';
 
 export const watch: Handler<'watch'> = {
@@ -32,6 +33,11 @@ export const unwatch: Handler<'unwatch'> = {
     actor === undefined ? null : intake.enqueue(actor, operation, undefined),
 
   process({ watcher }, actor, { directory }) {
-    if (actor.removeWatcher(watcher)) directory.noteChanged(actor);
+    const removed = actor.removeWatcher(watcher);
+    if (removed === undefined) return;
+    const record = actor.record!;
+    const [waiter] = record.error === undefined ? [] : notifiedWaitersOf([removed], record.watchers);
+    if (waiter !== undefined) record.handledBy ??= keyOf(waiter);
+    directory.noteChanged(actor);
   },
 };

@@ -3,6 +3,7 @@ import { type ActorRecord, calleesOf } from '../../data/actor-record.ts';
 import { eventTypeOf, isCancel } from '../../data/event-type.ts';
 import { withStepEvent } from '../../data/step-event.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
+import { requesterOf } from '../../logic/responses.ts';
 import {
   type ActorKey,
   isInvocationPath,
@@ -31,6 +32,7 @@ import type { StartRecords } from '../activations/start-records.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Census } from '../limiter/census.ts';
 import type { Limiter } from '../limiter/limiter.ts';
+import { isKeptLink, notifiedWaitersOf } from '../mailboxes/kept-callees.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
@@ -188,8 +190,23 @@ export function describeRecord(
 }
 
 function relationsOf(record: ActorRecord): FailedRelations {
-  const callees = calleesOf(record).map(keyOf);
-  return { own: record.incarnation, owner: record.owner, cancellation: cancellationOf(record), callees };
+  const { failedOperation } = record;
+  // A watcher is undefined until its record has been loaded.
+  const watchers = record.watchers.filter((watcher) => watcher !== undefined);
+  const links = watchers.filter(
+    (link) => link.isLink && !link.isCall && isInvocationPath(link.path) && !isKeptLink(link),
+  );
+  const requester = failedOperation && requesterOf(failedOperation);
+  return {
+    own: record.incarnation,
+    owner: record.owner,
+    cancellation: cancellationOf(record),
+    callees: calleesOf(record).map(keyOf),
+    awaited: links.map(keyOf),
+    waiters: notifiedWaitersOf(watchers, watchers),
+    requester: requester && isInvocationPath(requester.path) ? requester : undefined,
+    handledBy: record.handledBy,
+  };
 }
 
 function cancellationOf(record: ActorRecord): FailedRelations['cancellation'] {

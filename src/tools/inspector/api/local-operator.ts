@@ -117,8 +117,12 @@ export class LocalOperator implements Operator {
   async *listForRetry(filter: ActorFilter, signal?: AbortSignal): AsyncGenerator<RetryCandidate> {
     const callerCheck = new CallerCheck(this.#actors.reader, this.#client.data, undefined);
     const candidateOf = async (actor: ActorSummary): Promise<RetryCandidate> => {
-      const { handled, callees } = await callerCheck.check([actor.machine, actor.id]);
-      return { ...actor, handled: handled && apiErrorOf(handled), callees: callees.map(namesOf) };
+      const { handled, callees, awaited } = await callerCheck.check([actor.machine, actor.id]);
+      return {
+        ...actor,
+        handled: handled && apiErrorOf(handled),
+        callees: [...callees, ...awaited].map(namesOf),
+      };
     };
     for await (const batch of inBatches(this.list(filter, signal)))
       yield* await Promise.all(batch.map(candidateOf));

@@ -1,6 +1,14 @@
 import { expect } from 'chai';
 import { createMachine, fromPromise } from 'xstate';
-import { fromSteps, type Steps, withRetry } from '../../../../src/durable/logic/index.ts';
+import {
+  fromOutput,
+  fromRequest,
+  fromSteps,
+  reply,
+  type Steps,
+  startActor,
+  withRetry,
+} from '../../../../src/durable/logic/index.ts';
 import { neededCallsOf } from '../../../../src/durable/logic/steps/needed-calls.ts';
 import { type Any, type Body, fails, never, started } from './harness.ts';
 
@@ -385,4 +393,82 @@ describe('the retention of a repaired callee', () => {
     await retry();
     expect([await value(), await countShips()]).to.deep.equal(['done', 0]);
   });
+});
+
+describe('a bulk retry of an actor whose reply or output another actor has awaited', () => {
+  const order = { type: 'order' };
+  /** Each fails in the service `work`, at a different moment. */
+  const targets = {
+    'throws on the request': (work: () => void) =>
+      createMachine({ on: { order: { actions: [work, ({ event }: Any) => reply(event, 'shipped')] } } }),
+    'fails after accepting the request': (work: () => void) =>
+      fromSteps(async ({ receive, step, reply }: Any) => {
+        for (;;) {
+          const event = await receive('order', order);
+          await step('ship', work, ONCE);
+          await reply('confirm', event, 'shipped');
+        }
+      }),
+    'fails before its output': (work: () => void) =>
+      fromSteps(async ({ sleep, step }: Any) => {
+        await sleep('pack', 100);
+        await step('ship', work, ONCE);
+        return 'shipped';
+      }),
+  };
+  const waiters = {
+    'a function': (isRequest: boolean, refunds: boolean) =>
+      fromSteps(async ({ start, request, output, step }: Any) => {
+        const to = await start('open', 'target', { id: 't' });
+        const result = isRequest ? request('order', to, order) : output('order', to);
+        return refunds ? result.catch(() => step('refund', () => 'refunded')) : result;
+      }),
+    'a statechart': (isRequest: boolean, refunds: boolean) =>
+      createMachine({
+        initial: 'waiting',
+        states: {
+          waiting: {
+            invoke: {
+              src: isRequest ? fromRequest() : fromOutput(),
+              input: ({ self }: Any) => ({
+                to: startActor(self, 'target', { id: 't' }),
+                ...(isRequest && { event: order }),
+              }),
+              onDone: 'shipped',
+              ...(refunds && { onError: 'refunded' }),
+            },
+          },
+          shipped: { type: 'final' },
+          refunded: {},
+        },
+      } as Any),
+  };
+
+  for (const [when, targetOf] of Object.entries(targets))
+    for (const [who, waiterOf] of Object.entries(waiters)) {
+      async function afterFailure(refunds: boolean) {
+        const outage = { isDown: true, shipments: 0 };
+        const target = targetOf(() => void (outage.isDown ? fails('down')() : outage.shipments++));
+        const waiter = waiterOf(when.includes('request'), refunds);
+        const { system } = await started(() => {}, { threads: 2, machines: { target, waiter } });
+        const actor = await system.start('waiter', { id: 'w' });
+        await system.advance(1000);
+        await system.crash();
+        outage.isDown = false;
+        const counts = await system.retry({});
+        await system.advance(1000);
+        return { counts, shipments: outage.shipments, status: (await actor.describe()).status };
+      }
+
+      it(`leaves out an actor that ${when} if ${who} has handled the failure`, async () => {
+        const { counts, shipments } = await afterFailure(true);
+        expect(counts).to.deep.equal({ retried: 0, failed: 0, handled: 1 });
+        expect(shipments).to.equal(0);
+      });
+
+      it(`does the work once if an actor ${when}, and ${who} has failed on that`, async () => {
+        const counts = { retried: 2, failed: 0 };
+        expect(await afterFailure(false)).to.deep.equal({ counts, shipments: 1, status: 'done' });
+      });
+    }
 });

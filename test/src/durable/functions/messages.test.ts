@@ -165,6 +165,22 @@ describe('`receive`', () => {
     expect(await output()).to.equal('expired');
   });
 
+  it('gets no event from after its timeout if another call has consumed the timely one', async () => {
+    const { actor, system, output } = await started(async ({ sleep, receive }) => {
+      const early = receive('early', { type: 'go', timeoutMs: 2000 });
+      await Promise.race([early, sleep('limit', 1000)]);
+      await sleep('pause', 5000);
+      const first = await receive('first', { type: 'go' });
+      return [first, await early, await receive('second', { type: 'go', timeoutMs: 1 })];
+    });
+    for (const number of [1, 2]) {
+      await system.advance(1500);
+      await actor.send({ type: 'go', number });
+    }
+    await system.crash();
+    expect(await output()).to.deep.equal([{ type: 'go', number: 1 }, undefined, { type: 'go', number: 2 }]);
+  });
+
   it('does not keep a cancelled function from ending once it has lost a race', async () => {
     const { actor, system, letters, value } = await started(async ({ sleep, receive }) => {
       await sleep('work', 1e6).catch(() => {});

@@ -658,6 +658,12 @@ describe('a getter of a plain object', () => {
       expect(failures[0].message).to.include(`: ${path} is a getter`);
     });
 
+  it('fails the actor if it belongs to an array', async () => {
+    const cart = () => Object.defineProperty([900], 'total', { enumerable: true, get: () => 900 });
+    const { failures } = await fill(createMachine({ on: { fill: { actions: assign({ cart }) } } }));
+    expect(failures[0].message).to.include(': context.cart.total is a getter');
+  });
+
   it('fails an actor whose snapshots are stored as patches', async () => {
     const large = createMachine({ ...shop.config, context: { text: 'x'.repeat(PATCHED_BYTES_MIN) } } as Any);
     expect(codesOf((await fill(large)).failures)).to.deep.equal(['SYNOD_DATA_LOSS']);
