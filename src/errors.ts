@@ -189,7 +189,7 @@ export class NoBackupSourceError extends SynodError {
   constructor(reason: string) {
     super(
       'SYNOD_REPLICAS_DIFFER',
-      `no backup was written, because each node that responds differs from the majority. Start the other nodes. The cause: ${reason}`,
+      `no backup was written, because no majority agrees with the data of any node that responds. Start the other nodes, or choose a node with \`node\` or --node. The cause: ${reason}`,
     );
   }
 }

@@ -1,7 +1,7 @@
 import { type Effect, persist, send, sendEarly } from '../../actors/core/effects.ts';
 import type { JournalWrite } from '../../actors/storage/journal.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
-import type { AgreementReport } from '../replication/agreement.ts';
+import type { AgreementReport } from '../replication/agreement/peer-replicas.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { append, type Entry, lastIndex, termAt, truncate } from './log.ts';
 import type { Appended, HeartbeatReply, Mismatched, Outdated } from './messages.ts';

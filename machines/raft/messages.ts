@@ -1,7 +1,7 @@
 import type { Address } from '../../actors/core/address.ts';
 import type { PersistedEvent } from '../../actors/core/effects.ts';
 import type { PeerDown } from '../../actors/core/program.ts';
-import type { AgreementReport } from '../replication/agreement.ts';
+import type { AgreementReport } from '../replication/agreement/peer-replicas.ts';
 import type { ConfirmRead, Propose, Resign } from '../replication/replica-messages.ts';
 import type { StatusRequest } from '../replication/sessions/client-messages.ts';
 import type { Member } from './configuration.ts';

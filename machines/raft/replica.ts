@@ -1,7 +1,7 @@
 import { addressOf, nodeOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../actors/xstate/library.ts';
-import { judgeData } from '../replication/replica-agreement.ts';
+import { judgeData } from '../replication/agreement/replica-agreement.ts';
 import * as clients from '../replication/replica-clients.ts';
 import * as close from '../replication/replica-closing.ts';
 import { closing } from '../replication/replica-closing.ts';

@@ -1,7 +1,7 @@
 import { type Address, addressOf, type Message, nodeOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send, sendEarly } from '../../actors/core/effects.ts';
 import type { Clock, Random } from '../../actors/core/world.ts';
-import type { Agreement } from '../replication/agreement.ts';
+import type { Agreement } from '../replication/agreement/agreement.ts';
 import { nothingPending, type Pending } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
 import { type Member, membersOf, nodeOfMember, type Target } from './configuration.ts';

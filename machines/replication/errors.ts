@@ -57,7 +57,7 @@ export class ReplicasDifferError extends SynodError {
         : `The nodes run versions ${version ?? 'none'} and ${otherVersion ?? 'none'} of it`;
     const consequence =
       outvoted === undefined
-        ? "No majority agrees, so the application's calls are rejected. Fix the cause, then rebuild nodes until a majority agrees"
+        ? "No majority agrees, so the application's calls are rejected. Fix the cause, start the nodes that are down, or else choose the data to keep"
         : `Node ${outvoted} differs from the majority, so it does not serve. Fix the cause, then rebuild it from the other nodes`;
     super(
       REPLICAS_DIFFER,
@@ -72,8 +72,8 @@ export class NoSnapshotSourceError extends SynodError {
   constructor(node: string) {
     super(
       'SYNOD_WAITING',
-      `node ${node} is waiting: it needs a snapshot, but all reachable nodes that are ahead of it differ from the majority, ` +
-        `and so supply none. Start the nodes that are down, and delete no node's data yet ${HOW_TO_REBUILD}`,
+      `node ${node} is waiting: it needs a snapshot, but no majority agrees with the data of the reachable nodes that are ahead of it, ` +
+        `so they supply none. Start the nodes that are down, and delete no node's data yet ${HOW_TO_REBUILD}`,
     );
   }
 }

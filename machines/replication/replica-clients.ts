@@ -9,7 +9,7 @@ import {
   screenedAnswersTo,
   screenedUpdateOf,
   screenOutcome,
-} from './differing-calls.ts';
+} from './agreement/differing-calls.ts';
 import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from './replica-context.ts';
 import type { ConfirmRead, Leadership, Propose } from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';

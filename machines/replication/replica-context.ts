@@ -95,8 +95,8 @@ export interface ReplicaContext {
   /** Confirmed queries that are waiting for their read index to be applied. */
   confirmed: { readonly index: number; readonly query: WaitingQuery }[];
   watchers: Watcher[];
-  /** The nodes that are receiving a snapshot from this node. */
-  readonly sendingTo: Set<string>;
+  /** The nodes and backups that are receiving a snapshot from this node, each with `BackupRequest.isForced`. */
+  readonly sendingTo: Map<string, boolean>;
   /** The sender of the snapshot that is being installed. */
   snapshotFrom: Address | undefined;
   /** The variant of that snapshot; see `SnapshotVariant`. */
@@ -146,7 +146,7 @@ export function newReplicaContext(
     heldQueries: [],
     confirmed: [],
     watchers: [],
-    sendingTo: new Set(),
+    sendingTo: new Map(),
     snapshotFrom: undefined,
     snapshotVariant: 0,
     snapshotRequest: 0,

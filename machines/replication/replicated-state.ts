@@ -4,14 +4,14 @@ import { unpack } from '../../actors/encoding/codec.ts';
 import { estimateBytes } from '../../actors/encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../../actors/storage/journal.ts';
 import { listResults } from '../shared/refusal.ts';
-import { Agreement } from './agreement.ts';
+import { Agreement } from './agreement/agreement.ts';
+import type { ReplicaDigests } from './agreement/replica-digests.ts';
 import type { Application, ReadableState } from './application/application.ts';
 import { Applications } from './application/applications.ts';
 import type { DirectAccess } from './application/direct-access.ts';
 import type { KnownApplications } from './application/known-applications.ts';
 import { BadChunkError } from './errors.ts';
 import { FORMAT, formatOf } from './primary/journal-operations.ts';
-import type { ReplicaDigests } from './replica-digests.ts';
 import { bytesOf } from './sessions/batch.ts';
 import type { Outcome } from './sessions/client-messages.ts';
 import {

@@ -132,7 +132,7 @@ function dispatcher(
     throw new SynodError(
       'SYNOD_UNKNOWN_OPERATION',
       `version ${version} of application "${name}" has no ${kind} ${missing}, so the call had no effect. ` +
-        `Deploy a version that has it, or use one of these: ${[...byType.keys()].join(', ') || 'none'}`,
+        `Deploy a version that has it and call client.waitForVersion, or use one of these: ${[...byType.keys()].join(', ') || 'none'}`,
     );
   };
 }

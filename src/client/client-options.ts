@@ -68,6 +68,11 @@ const WAIT_RULES = { timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY) };
 /** Validates the options of calls that accept only a timeout. */
 export const WAIT_OPTIONS = optionsOf<{ readonly timeoutMs?: number }>(WAIT_RULES);
 
+export const ABORTABLE_WAIT_OPTIONS = optionsOf<Pick<QueryOptions, 'timeoutMs' | 'signal'>>({
+  ...WAIT_RULES,
+  signal: abortSignal,
+});
+
 const IDEMPOTENCY_KEY_BYTES_MAX = 512;
 
 /** Validates the idempotency key of an operation, or of a call to an actor. */

@@ -1,12 +1,13 @@
 import { checkOption, checkOptions, required, whole } from '../../actors/support/options.ts';
 import type { Application } from '../../machines/replication/application/application.ts';
 import type { Follow, Followed, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
+import type { Version } from '../../machines/replication/versions/application-versions.ts';
 import { TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
-import { mayAwaitSwitch, SwitchWaits } from './await-switch.ts';
 import { BaseClient, type BaseClientDependencies } from './base-client.ts';
 import { abortError, type CallKind, kindOf } from './call-group.ts';
 import {
+  ABORTABLE_WAIT_OPTIONS,
   type ClientOptions,
   EXECUTE_OPTIONS,
   type ExecuteOptions,
@@ -20,6 +21,7 @@ import { ProgramLink, type ProgramLinkOptions } from './program-link.ts';
 import { errorIn, Queries } from './queries.ts';
 import { Requests } from './requests.ts';
 import { Session } from './session.ts';
+import { VERSION_IN_FORCE, waitForVersion } from './wait-for-version.ts';
 
 const NO_OPTIONS: ExecuteOptions & QueryOptions = {};
 
@@ -66,7 +68,6 @@ const APPLICATION = required({
  */
 export class Client extends BaseClient {
   readonly #gateway: Gateway;
-  readonly #switchWaits: Readonly<Record<'operations' | 'queries', SwitchWaits>>;
   readonly #session: Session;
   #lastOperation: CallKind | undefined;
   #lastQuery: CallKind | undefined;
@@ -93,10 +94,6 @@ export class Client extends BaseClient {
     super(name, gateway, options);
     const { unanswered } = options;
     this.#gateway = gateway;
-    this.#switchWaits = {
-      operations: new SwitchWaits(gateway.clock, () => this.#session.inFlight < this.inFlightMax),
-      queries: new SwitchWaits(gateway.clock),
-    };
     this.#session = new Session(name, gateway, this.inFlightMax, unanswered);
     this.#queries = new Queries(name, gateway, unanswered);
     this.#requests = new Requests(gateway, name);
@@ -177,8 +174,6 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(EXECUTE_OPTIONS, options);
       application.check?.(operation);
-      if (mayAwaitSwitch(application, 'operations', operation))
-        return this.#executeAwaitingSwitch(application.name, operation, options);
       const { timeoutMs = this.timeoutMs, signal, idempotencyKey } = options ?? NO_OPTIONS;
       if (signal?.aborted) throw abortError(`an operation of ${application.name}`, signal, false);
       this.#lastOperation = kindOf(application, timeoutMs, this.#lastOperation, signal);
@@ -223,8 +218,6 @@ export class Client extends BaseClient {
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(QUERY_OPTIONS, options);
       application.checkQuery?.(query);
-      if (mayAwaitSwitch(application, 'queries', query))
-        return this.#queryAwaitingSwitch(application.name, query, options);
       const {
         timeoutMs = this.timeoutMs,
         consistency = 'linearizable',
@@ -241,6 +234,25 @@ export class Client extends BaseClient {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /**
+   * Resolves once the application's `version` is in force in the cluster. During a rolling deploy, call it before you use an
+   * operation or a query that the previous version lacks.
+   *
+   * @throws TimeoutError if another version is still in force after `options.timeoutMs`, which defaults to the client's.
+   * @throws GivenUpError if `options.signal` is aborted.
+   */
+  async waitForVersion(
+    application: Pick<Application, 'name' | 'version'>,
+    options?: Pick<QueryOptions, 'timeoutMs' | 'signal'>,
+  ): Promise<void> {
+    checkOption(APPLICATION, application, 'application');
+    checkOptions(ABORTABLE_WAIT_OPTIONS, options);
+    const { timeoutMs = this.timeoutMs, signal } = options ?? NO_OPTIONS;
+    const ask = (remainingMs: number): Promise<Version> =>
+      this.query(VERSION_IN_FORCE, application.name, { timeoutMs: remainingMs, signal });
+    await waitForVersion(application, ask, this.#gateway.clock, timeoutMs);
   }
 
   /**
@@ -325,7 +337,7 @@ export class Client extends BaseClient {
 
   /** Resolves when this client has no operations in flight. */
   idle(): Promise<void> {
-    return this.#switchWaits.operations.ended?.then(() => this.idle()) ?? this.#session.idle();
+    return this.#session.idle();
   }
 
   protected endCalls(): void {
@@ -336,22 +348,5 @@ export class Client extends BaseClient {
     this.#session.close();
     this.#queries.close();
     this.#requests.close();
-  }
-
-  #executeAwaitingSwitch(name: string, operation: unknown, options?: ExecuteOptions): Promise<unknown> {
-    const { copy } = plainInput(name, 'an operation', operation);
-    const limits = { timeoutMs: options?.timeoutMs ?? this.timeoutMs, signal: options?.signal };
-    return this.#switchWaits.operations.call(name, limits, (timeoutMs) =>
-      this.execute({ name }, copy, { ...options, timeoutMs }),
-    );
-  }
-
-  #queryAwaitingSwitch<Answer>(name: string, query: unknown, options?: QueryOptions): Promise<Answer> {
-    const { copy } = plainInput(name, 'a query', query);
-    const application = { name } as Queried<unknown, Answer>;
-    const limits = { timeoutMs: options?.timeoutMs ?? this.timeoutMs, signal: options?.signal };
-    return this.#switchWaits.queries.call(name, limits, (timeoutMs) =>
-      this.query(application, copy, { ...options, timeoutMs }),
-    );
   }
 }

@@ -194,14 +194,14 @@ export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topolog
 /**
  * Returns the nodes in the order in which a backup tries them. Nodes with deferred operations come last, because only a
  * cluster could restore their backup. Otherwise the leader comes last, because it is the busiest node. Omits the
- * nodes that differ from the majority, unless all voters do.
+ * nodes with whose data no majority agrees.
  */
 export function backupSourcesOf(reports: readonly NodeReport[]): string[] {
   const leader = leaderOf(reports);
   const rankOf = (report: NodeReport): number =>
     (report.replica.deferred ? 2 : 0) + (report === leader ? 1 : 0);
   return reports
-    .filter(({ replica }) => replica.outvoted?.isSource !== false)
+    .filter(({ replica }) => replica.whyNoSource === undefined)
     .sort((a, b) => rankOf(a) - rankOf(b))
     .map(({ node }) => node);
 }

@@ -25,7 +25,7 @@ import {
   TimeoutError,
   UnsupportedError,
 } from '../errors.ts';
-import { type BackupLimits, backUp } from './backup/back-up.ts';
+import { type BackupOptions, backUp } from './backup/back-up.ts';
 import type { BackupDescription } from './backup/backup-file.ts';
 import { checkTarget } from './backup/backup-target.ts';
 import {
@@ -316,26 +316,27 @@ export class Cluster extends NodeGroup {
    * @example
    * const { position } = await cluster.backUp('monday.backup');
    */
-  backUp(file: string, options?: BackupLimits): Promise<BackupDescription> {
+  backUp(file: string, options?: BackupOptions): Promise<BackupDescription> {
     return this.calls.run('the backup', async () => {
       checkOption(required(text), file, 'file');
       checkOptions(
-        optionsOf<BackupLimits>({
+        optionsOf<BackupOptions>({
+          node: whole(0),
           signal: abortSignal,
           timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
         }),
         options,
       );
       checkTarget(file);
-      const { signal, timeoutMs } = options ?? {};
+      const { node, signal, timeoutMs } = options ?? {};
       const startMs = this.host.clock.now();
       const time = new Date(timeMs()).toISOString();
+      const chosen = node === undefined ? undefined : this.nameOf(node);
+      const [report] = chosen === undefined ? [] : await this.#observe([chosen]);
+      const isForced = report?.replica.whyNoSource !== undefined;
       // Opening a session requires a majority, and ensures that the log has a position to back up.
-      await using _ = await this.client(timeoutMs === undefined ? {} : { timeoutMs });
-      const reports = await this.#observe(this.host.nodes);
-      const nodes = backupSourcesOf(reports);
-      const outvoted = reports[0]?.replica.outvoted;
-      if (nodes.length === 0 && outvoted !== undefined) throw new NoBackupSourceError(outvoted.reason);
+      await using _ = isForced ? undefined : await this.client(timeoutMs === undefined ? {} : { timeoutMs });
+      const nodes = chosen === undefined ? await this.#backupSources() : [chosen];
       const backup = await backUp(file, this.gateway, nodes, {
         protocol: this.protocol,
         time,
@@ -343,6 +344,7 @@ export class Cluster extends NodeGroup {
         systemIds: this.host.systemIds,
         signal,
         timeoutMs,
+        isForced,
       });
       if (backup === undefined) throw this.#unanswered('the backup', this.host.clock.now() - startMs);
       return backup;
@@ -444,6 +446,14 @@ export class Cluster extends NodeGroup {
     if (this.#waitingLog.isDue(reason, this.host.clock.now()))
       this.events.onWarning?.(new WaitingError(report.node, reason));
     return true;
+  }
+
+  async #backupSources(): Promise<string[]> {
+    const reports = await this.#observe(this.host.nodes);
+    const nodes = backupSourcesOf(reports);
+    const reason = reports[0]?.replica.whyNoSource;
+    if (nodes.length === 0 && reason !== undefined) throw new NoBackupSourceError(reason);
+    return nodes;
   }
 
   async #observe(names: readonly string[]): Promise<NodeReport[]> {

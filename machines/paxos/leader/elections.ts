@@ -4,7 +4,7 @@ import type { DoneEvent } from '../../../actors/core/effects.ts';
 import { type Effect, send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
 import type { PeerDown } from '../../../actors/core/program.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import type { Agreement } from '../../replication/agreement.ts';
+import type { Agreement } from '../../replication/agreement/agreement.ts';
 import type { Leadership } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import {

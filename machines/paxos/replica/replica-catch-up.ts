@@ -1,7 +1,7 @@
 import { type Address, addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import { judgeData } from '../../replication/replica-agreement.ts';
+import { judgeData } from '../../replication/agreement/replica-agreement.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import { offerSnapshot } from '../../replication/snapshots/replica-snapshots.ts';

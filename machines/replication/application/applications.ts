@@ -4,9 +4,9 @@ import { detachBinaries } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
 import { FailedOperation, failureOf, type Refusal, textOf, tooLargeResult } from '../../shared/refusal.ts';
-import type { ChangeDigest } from '../change-digest.ts';
+import type { ChangeDigest } from '../agreement/change-digest.ts';
+import { ReplicaDigests } from '../agreement/replica-digests.ts';
 import { DisputedOperationError, UnknownApplicationError } from '../errors.ts';
-import { ReplicaDigests } from '../replica-digests.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
 import type { KeyClaim } from '../sessions/key-claim.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
@@ -19,7 +19,7 @@ import { isBuiltIn } from './built-in.ts';
 import { DeferredOperations } from './deferred-operations.ts';
 import { DirectAccess } from './direct-access.ts';
 import { IdempotencyKeys } from './idempotency-keys.ts';
-import { APPLICATION_NAME, DISPUTED, KnownApplications } from './known-applications.ts';
+import { APPLICATION_NAME, DISPUTED, IN_FORCE, KnownApplications } from './known-applications.ts';
 
 const UNKNOWN: Refusal = { refused: 'SYNOD_UNKNOWN_APPLICATION' };
 
@@ -163,6 +163,7 @@ export class Applications {
 
   /** @throws UnknownApplicationError, or any error that the application throws. */
   query(application: string, query: unknown): unknown {
+    if (application === IN_FORCE) return this.code.inForce(this.#require(String(query)).application.name);
     const known = this.#require(application);
     return known.application.query(detachBinaries(query), known.store.reader);
   }

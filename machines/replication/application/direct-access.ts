@@ -15,7 +15,7 @@ import {
   writeTextHeader,
 } from '../../../actors/storage/cache/record-payload.ts';
 import type { RecordStore } from '../../../actors/storage/cache/record-store.ts';
-import type { ChangeDigest } from '../change-digest.ts';
+import type { ChangeDigest } from '../agreement/change-digest.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
 import type { Application } from './application.ts';
 

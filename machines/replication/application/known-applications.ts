@@ -25,6 +25,9 @@ export const REJECTED: NamedOperation = ['', null];
 /** Like {@link REJECTED}, for an application whose replicas differ. The operation is that application's name. */
 export const DISPUTED = ':disputed';
 
+/** In a query, takes the place of an application's name. The query is then a name, and asks for the version in force. */
+export const IN_FORCE = ':inForce';
+
 /** The names of the applications that a node has. Finds the operations for other applications in encoded chunks. */
 export class KnownApplications {
   readonly #names: readonly string[];

@@ -6,7 +6,7 @@ import { type Packable, payloadBytes, unpacked } from '../../../actors/storage/c
 import { checkedWrite, startOfScan } from '../../../actors/storage/cache/record-store.ts';
 import { SortedRecord, SortedRecords } from '../../../actors/storage/sorted-records.ts';
 import { isInstanceOf, notAsync, tooLargeResult } from '../../shared/refusal.ts';
-import type { ChangeDigest } from '../change-digest.ts';
+import type { ChangeDigest } from '../agreement/change-digest.ts';
 import type { Application, ApplicationState, ReadableState } from './application.ts';
 
 /** Maximum total size of the encoded values that one operation may write. */

@@ -1,6 +1,6 @@
 import type { Address } from '../../../actors/core/address.ts';
 import type { Explanation, ListedResults } from '../../shared/refusal.ts';
-import type { Difference } from '../agreement.ts';
+import type { Difference } from '../agreement/agreement.ts';
 import type { VersionStatus } from '../versions/application-versions.ts';
 
 // Messages between clients and replicas. They are the same for every replication protocol.
@@ -113,9 +113,9 @@ export type ReplicaStatus = {
     readonly applications: readonly string[];
     /** The message of the node's error. */
     readonly reason: string;
-    /** Whether the replica supplies backups, because no voter has better data. */
-    readonly isSource: boolean;
   };
+  /** Set while the replica supplies no backup, because no majority agrees with its data. */
+  readonly whyNoSource?: string;
 };
 
 /** The members of a cluster. */
@@ -176,6 +176,8 @@ export type BackupRequest = {
   readonly id: number;
   readonly ticket: string;
   readonly atLeast: number;
+  /** Set if an operator has chosen this node's data, although no majority agrees with it. */
+  readonly isForced?: true;
 };
 
 export type ClientMessage = Request | Query | Follow | StatusRequest | BackupRequest;

@@ -5,6 +5,7 @@ import { CorruptSnapshotError } from '../errors.ts';
 import { answerWaiting } from '../replica-clients.ts';
 import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from '../replica-context.ts';
 import type { OfferAgain, SnapshotPiece, SnapshotRequest } from '../replica-messages.ts';
+import type { BackupRequest } from '../sessions/client-messages.ts';
 import type { SnapshotChunk } from './snapshot.ts';
 import type { SnapshotSenderInput } from './snapshot-sender.ts';
 
@@ -73,8 +74,9 @@ export const actions = {
    */
   offerBackup({ context, event }: ReplicaArguments): Effect[] {
     assertReplicaEvent(event, 'backup');
-    const { atLeast, from, ticket, id } = event;
-    return context.state.durable < atLeast ? [] : offerSnapshot(context, from, atLeast - 1, ticket, id);
+    return context.state.durable < event.atLeast
+      ? []
+      : offerSnapshot(context, event.from, event.atLeast - 1, event);
   },
 
   removeSender({ context, event }: ReplicaArguments): void {
@@ -192,15 +194,17 @@ export function offerSnapshot(
   context: ReplicaContext,
   to: Address,
   applied: number,
-  key = nodeOf(to),
-  request?: number,
+  backup?: BackupRequest,
 ): Effect[] {
-  if (!context.state.agreement.isSource) return [];
+  const key = backup?.ticket ?? nodeOf(to);
+  const request = backup?.id;
+  const isForced = backup?.isForced === true;
+  if (!isForced && !context.state.agreement.isSource) return [];
   if (context.sendingTo.has(key)) {
     const message: OfferAgain = { type: 'offerAgain', applied };
     return [send(addressOf(context.node, 'snapshotSender', key), message)];
   }
-  context.sendingTo.add(key);
+  context.sendingTo.set(key, isForced);
   const { catchUpBytesMax, snapshotIdleMs } = context.settings;
   const idleMs = request === undefined ? snapshotIdleMs : Math.max(snapshotIdleMs, BACKUP_IDLE_MS_MIN);
   const input: SnapshotSenderInput = {

@@ -19,10 +19,12 @@ import {
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { writeError, writeOut } from '../output/streams.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
+import { nodeNumber } from './serve-command.ts';
 
 interface BackupArguments extends NetworkArguments, PostgresArguments {
   readonly connect?: Members | readonly string[];
   readonly data?: string;
+  readonly node?: number;
 }
 
 /** `synod backup`: writes all data of a running cluster, a stopped actor system or a schema in PostgreSQL to a file. */
@@ -36,6 +38,11 @@ export function backupCommand(setExitStatus: (status: number) => void): Command 
       'backup file; an earlier backup of the same system is replaced once the new one is complete',
     )
     .option('--connect <addresses>', 'addresses of one or more nodes: host0:7400,host1:7400', addressList)
+    .option(
+      '--node <number>',
+      'with --connect: the node to copy, even if its data differs from that of others',
+      nodeNumber,
+    )
     .option('--data <folder>', 'data folder of an actor system without replicate that is not running');
   return withNetworkOptions(withPostgresOptions(command)).action(
     async (file: string, options: BackupArguments) => {
@@ -45,6 +52,7 @@ export function backupCommand(setExitStatus: (status: number) => void): Command 
         throw new UsageError(
           'specify either --connect (a running cluster), --data (a data folder that is not in use) or --postgres',
         );
+      if (options.node !== undefined && connect === undefined) throw new UsageError('--node needs --connect');
       const backUp = (signal: AbortSignal): Promise<number> => {
         if (postgres !== undefined) return backUpPostgres(file, postgresSettings(postgres), signal);
         return connect === undefined
@@ -90,7 +98,7 @@ async function backUpData(file: string, data: string, signal: AbortSignal): Prom
 async function backUpCluster(
   file: string,
   members: Members | readonly string[],
-  options: NetworkArguments,
+  options: BackupArguments,
   signal: AbortSignal,
 ): Promise<number> {
   await using cluster = await connectAny({
@@ -102,7 +110,7 @@ async function backUpCluster(
   if (cluster instanceof ProgramCluster) throw programBackupError(cluster.protocol);
   if (!(cluster instanceof Cluster))
     throw new UnsupportedError('a backup', cluster.protocol, 'stop all nodes, then copy their data folders');
-  const { position } = await cluster.backUp(file, { signal });
+  const { position } = await cluster.backUp(file, { signal, node: options.node });
   writeOut(`${file} contains all data up to position ${position}\n`);
   return EXIT_OK;
 }

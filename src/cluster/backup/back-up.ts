@@ -2,9 +2,11 @@ import type { SnapshotChunk } from '../../../machines/replication/snapshots/snap
 import type { Gateway } from '../../client/gateway.ts';
 import { type BackupDescription, type ClusterHeader, writeBackup } from './backup-file.ts';
 import { throwIfAborted } from './progress.ts';
-import { NodeSilentError, readSnapshot } from './read-snapshot.ts';
+import { NodeSilentError, readSnapshot, type SnapshotOptions } from './read-snapshot.ts';
 
-export interface BackupLimits {
+export interface BackupOptions {
+  /** The node whose data to copy, even if it differs from the data of other nodes. By default, Synod chooses a node that does not differ. */
+  readonly node?: number | undefined;
   /** Rejects the call with `GivenUpError` when aborted. */
   readonly signal?: AbortSignal | undefined;
   /** Limits the wait for a majority (default: 10 s) and for each response (default: 15 s), not the whole backup. */
@@ -19,11 +21,12 @@ export async function backUp(
   file: string,
   gateway: Gateway,
   nodes: readonly string[],
-  { protocol, time, source, systemIds, signal, timeoutMs }: Omit<ClusterHeader, 'position'> & BackupLimits,
+  options: Omit<ClusterHeader, 'position'> & SnapshotOptions,
 ): Promise<BackupDescription | undefined> {
+  const { protocol, time, source, systemIds, signal } = options;
   for (const node of nodes) {
     throwIfAborted(signal, 'backup');
-    const pieces = readSnapshot(gateway, node, signal, timeoutMs);
+    const pieces = readSnapshot(gateway, node, options);
     try {
       const { value: first } = await pieces.next();
       const description = { protocol, position: (first as SnapshotChunk).index, time };

@@ -7,6 +7,13 @@ import { Requests } from '../../client/requests.ts';
 /** Default timeout for each response. A node writes the commands it has applied to disk within a few seconds. */
 const RESPONSE_MS_MAX = 15_000;
 
+export interface SnapshotOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** Copies whatever the node has applied, without a majority, and although its data differs. */
+  readonly isForced?: boolean;
+}
+
 /** The node has stopped or does not respond. The caller may try another node. */
 export class NodeSilentError extends Error {}
 
@@ -19,8 +26,7 @@ export class NodeSilentError extends Error {}
 export async function* readSnapshot(
   gateway: Gateway,
   node: string,
-  signal?: AbortSignal,
-  timeoutMs: number = RESPONSE_MS_MAX,
+  { signal, timeoutMs = RESPONSE_MS_MAX, isForced = false }: SnapshotOptions = {},
 ): AsyncGenerator<SnapshotChunk> {
   const ticket = `backup-${gateway.random.integer(0, 2 ** 31 - 1)}`;
   const requests = new Requests<Answers | ReplicaStatus | SnapshotOffer | SnapshotPiece>(gateway, ticket);
@@ -31,12 +37,13 @@ export async function* readSnapshot(
     // A node that has answered a linearizable query, even an empty one, has applied every acknowledged
     // operation.
     const query = (id: number) => ({ type: 'query', id, linearizable: true, queries: [] }) as const;
-    requireResponse(await requests.ask(node, query, 'answers', timeoutMs));
+    if (!isForced) requireResponse(await requests.ask(node, query, 'answers', timeoutMs));
     const status = (id: number) => ({ type: 'status', id }) as const;
     const { applied: atLeast } = requireResponse(
       await requests.ask(node, status, 'replicaStatus', timeoutMs),
     );
-    const backup = (id: number) => ({ type: 'backup', id, ticket, atLeast }) as const;
+    const backup = (id: number) =>
+      ({ type: 'backup', id, ticket, atLeast, ...(isForced && { isForced }) }) as const;
     // A healthy node responds only after its next write to disk, which a short timeout must not interrupt.
     const offerMs = Math.max(timeoutMs, RESPONSE_MS_MAX);
     const offer: SnapshotOffer = requireResponse(await requests.ask(node, backup, 'snapshotOffer', offerMs));

@@ -1,6 +1,6 @@
 import type { Envelope } from '../../../actors/core/address.ts';
 import type { NodeState } from '../../../actors/core/node.ts';
-import { Agreement } from '../../../machines/replication/agreement.ts';
+import { Agreement } from '../../../machines/replication/agreement/agreement.ts';
 import type { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
 import type {
   Answers,

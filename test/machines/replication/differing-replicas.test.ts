@@ -161,11 +161,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
       expect(sums).to.deep.equal(leader === 0 ? [DIFFER, 2, 2] : [2, DIFFER, 2]);
       const waits = test.warnings.filter((message) => message.startsWith('node 2 is waiting'));
       expect(waits).to.have.length(1);
-      expect(waits[0]).to.match(/needs a snapshot.*differ from the majority/);
-      // The manual's way out: the waiting node is rebuilt first.
-      await test.rebuild(2);
-      for (const { node, ready } of (await test.status()).nodes) if (!ready) await test.rebuild(node);
-      expect(await test.ready()).to.deep.equal([true, true, true]);
+      expect(waits[0]).to.match(/needs a snapshot.*no majority agrees/);
     });
 
     it('is no source of a snapshot or a backup', async () => {
@@ -247,9 +243,19 @@ for (const protocol of ['raft', 'paxos'] as const) {
         expect([await test.add(sums[node]), await test.read(sums[node])]).to.deep.equal([expected, expected]);
       }
       expect(await test.drive(test.client.execute(counter, ['a', 1]))).to.equal(1);
-      await test.rebuild(0);
-      for (const node of (await test.status()).nodes) if (!node.ready) await test.rebuild(node.node);
-      expect(await test.ready()).to.deep.equal([true, true, true]);
+    });
+
+    it('is no source of a snapshot even if no node has better data', async () => {
+      await using test = await start();
+      await test.spoil([0], red);
+      await test.spoil([1], green);
+      await test.crash(2);
+      test.world.forget('2');
+      await test.restart(2);
+      await test.wait(5000);
+      expect((await test.status()).nodes[2]).to.include({ ready: false, applied: 0 });
+      expect([await test.read(red, 0), await test.read(green, 1)]).to.deep.equal([DIFFER, DIFFER]);
+      expect(test.warnings.filter((message) => message.startsWith('node 2 is waiting'))).to.have.length(1);
     });
   });
 
@@ -287,16 +293,28 @@ for (const protocol of ['raft', 'paxos'] as const) {
       expect(await test.add()).to.equal(2);
     });
 
-    it('serve again once rebuilds have formed a majority', async () => {
+    it('serve again once the only opponent has been rebuilt', async () => {
       await using test = await start();
-      await test.spoil([1, 2]);
-      await test.rebuild(2);
-      expect(await test.add()).to.be.a('number');
-      const left = (await test.status()).nodes.filter(({ ready }) => !ready);
-      expect(left).to.have.length(1);
-      await test.rebuild(left[0]!.node);
+      await test.crash(2);
+      await test.spoil([1]);
+      await test.close(0, 1);
+      test.world.forget('1');
+      await test.restart(...ALL);
+      await test.wait(5000);
       expect(await test.ready()).to.deep.equal([true, true, true]);
-      expect((await test.status()).differences).to.deep.equal([]);
+      expect([await test.read(red, 1), await test.add()]).to.deep.equal([1, 2]);
+    });
+
+    it('give no copy to a lagging node, which would decide the dispute by chance', async () => {
+      await using test = await start({ settings: SHORT_LOG[protocol] });
+      await test.add(green);
+      await test.close(2);
+      await test.spoil([0]);
+      for (let count = 0; count < 5; count++) await test.add(green);
+      await test.wait(5000);
+      await test.restart(2);
+      await test.wait(5000);
+      expect([await test.add(), await test.read(), await test.add(green)]).to.deep.equal([DIFFER, DIFFER, 7]);
     });
 
     it('withhold the result of an operation that was applied before the verdict', async () => {
@@ -314,7 +332,8 @@ for (const protocol of ['raft', 'paxos'] as const) {
       const actor = await test.drive(
         openActors(test.client, counters).start({ id: 'a', input: { from: 0 } }),
       );
-      spoiltActors.add(1).add(2);
+      await test.crash(2);
+      spoiltActors.add(1);
       await test.drive(actor.send({ type: 'add' }));
       await test.wait();
       spoiltActors.clear();
@@ -324,7 +343,8 @@ for (const protocol of ['raft', 'paxos'] as const) {
       // The leader does not fill the log with attempts to run the actors.
       expect((await test.status()).nodes[0]!.applied).to.be.at.most(before! + 1);
       expect(await test.add()).to.equal(1);
-      await test.rebuild(2);
+      await test.restart(2);
+      await test.wait();
       await test.drive(actor.send({ type: 'add' }));
       expect((await test.drive(actor.getSnapshot())).context.count).to.equal(2);
     });

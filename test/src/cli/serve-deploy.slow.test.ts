@@ -57,7 +57,8 @@ describe('a deploy of an application to `synod serve`', () => {
         const writers = Array.from({ length: 8 }, async (_, writer) => {
           while (isWriting) results.push(await client.execute(writer % 2 === 0 ? old : current, 'credit'));
         });
-        const calls = Promise.all([client.execute(current, 'audit'), ...writers]);
+        const audit = client.waitForVersion(current).then(() => client.execute(current, 'audit'));
+        const calls = Promise.all([audit, ...writers]);
         calls.catch(() => {}); // Awaited below.
         const progress = async (): Promise<void> => {
           const count = results.length + 100;

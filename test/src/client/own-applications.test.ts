@@ -7,7 +7,6 @@ import { encodeChunk } from '../../../machines/replication/sessions/command.ts';
 import { MESSAGE_BYTES_MAX } from '../../../machines/shared/limits.ts';
 import { type ListedResults, splitResults } from '../../../machines/shared/refusal.ts';
 import { defineApplication } from '../../../src/applications/define-application.ts';
-import { mayAwaitSwitch } from '../../../src/client/await-switch.ts';
 import { restoredWrites } from '../../../src/cluster/backup/restore-backup.ts';
 import type { ProtocolName } from '../../../src/cluster/protocols.ts';
 import { RefusedError } from '../../../src/errors.ts';
@@ -82,18 +81,6 @@ describe('defineApplication', () => {
     expect(message).to.match(/version 1 of application "stock" has no operation "all".*: stamp, fail$/);
     expect(await drive(client.execute(stock, { type: 'stamp', item: 'a' }))).to.equal(1);
     expect(await drive(client.query(stock, { type: 'all' }))).to.deep.equal({ 'item/a': 1 });
-  });
-
-  it("waits for a switch only with a name that the caller's version has", () => {
-    const next = defineApplication({
-      name: 'stock',
-      module: 'x',
-      version: '2',
-      previous: stock,
-      operations: { add() {} },
-    });
-    const waits = ['add', 'typo', 'constructor'].map((type) => mayAwaitSwitch(next, 'operations', { type }));
-    expect(waits).to.deep.equal([true, false, false]);
   });
 
   it('passes on the version, the previous application and the checks', () => {

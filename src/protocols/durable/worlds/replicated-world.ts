@@ -113,7 +113,7 @@ export class ReplicatedWorld extends ActorWorld {
     for (let attempt = 0; ; attempt++) {
       try {
         const chunks = await Array.fromAsync(
-          readSnapshot(gateway, nodes[attempt % nodes.length]!, undefined, BACKUP_WAIT_MS),
+          readSnapshot(gateway, nodes[attempt % nodes.length]!, { timeoutMs: BACKUP_WAIT_MS }),
         );
         const position = chunks[0]!.index;
         const { anchor, journal } = beginAfter(position, nodes);

@@ -12,12 +12,24 @@ const COMPLETE = '3 2 1';
 const STEPS = 12;
 const NETWORK = { lossProbability: 0.02, duplicateProbability: 0.02, reorderProbability: 0.05 };
 
+/** How often the runs have reached the situations that matter. */
+interface Reached {
+  switches: number;
+  refusals: number;
+  /** The calls that another client has repeated with their key, under another version than that of their result. */
+  repetitions: number;
+}
+
 /**
  * Deploys and rolls back at random moments, with kills, closes and cut links, while clients write. Many of these deploys
  * are mistakes, at which nodes may refuse to run. Returns the acknowledged results that a node has changed or lost,
  * or the error of a node that withholds its results because they differ from those of the others.
  */
-async function changedResults(protocol: ProtocolName, seed: number): Promise<string[]> {
+async function changedResults(
+  protocol: ProtocolName,
+  seed: number,
+  reached = nothingReached(),
+): Promise<string[]> {
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[random.integer(0, items.length - 1)]!;
   const settings = { writeBehindMs: pick([20, 4000, 600_000]) };
@@ -29,7 +41,8 @@ async function changedResults(protocol: ProtocolName, seed: number): Promise<str
   const write = async (count: number): Promise<void> => {
     for (let call = 0; call < count; call++) {
       const id = `call ${calls.length}`;
-      const result = client.execute(accountOf('1'), ['credit', id], { timeoutMs: 600_000 });
+      const idempotencyKey = calls.length % 2 === 0 ? id : undefined;
+      const result = client.execute(accountOf('1'), ['credit', id], { timeoutMs: 600_000, idempotencyKey });
       calls.push(result.then((balance) => acknowledged.set(id, balance)));
       await releases.wait(random.integer(0, 60));
     }
@@ -50,8 +63,21 @@ async function changedResults(protocol: ProtocolName, seed: number): Promise<str
   await releases.start(COMPLETE);
   await drive(Promise.all(calls));
   expect(releases.stops.filter(({ code }) => code !== 'SYNOD_VERSION_MISSING')).to.deep.equal([]);
+  reached.refusals += releases.stops.length;
+  // A version credits its own number.
+  const results = [...acknowledged.values()].sort((a, b) => a - b);
+  const versions = results.map((balance, index) => balance - (results[index - 1] ?? 0));
+  reached.switches += versions.filter((version, index) => version !== (versions[index - 1] ?? 1)).length;
   let replicas: Record<string, number>[];
   try {
+    const other = await drive(cluster.client());
+    for (let call = 0; call < calls.length; call += 2) {
+      const id = `call ${call}`;
+      const repeated = await drive(other.execute(accountOf('1'), ['credit', id], { idempotencyKey: id }));
+      if (repeated !== acknowledged.get(id))
+        return [`seed ${seed}: the repetition of ${id} returned ${repeated}`];
+      if (versions[call] !== 3) reached.repetitions += 1;
+    }
     replicas = await releases.data();
   } catch (error) {
     if (!isSynodError(error) || error.code !== 'SYNOD_REPLICAS_DIFFER') throw error;
@@ -64,10 +90,17 @@ async function changedResults(protocol: ProtocolName, seed: number): Promise<str
   );
 }
 
+function nothingReached(): Reached {
+  return { switches: 0, refusals: 0, repetitions: 0 };
+}
+
 for (const protocol of PROTOCOL_NAMES)
   describe(`deploys and rollbacks of a ${protocol} cluster under faults`, () => {
     it('never change an acknowledged result', async () => {
-      for (const seed of seeds(5, 300)) expect(await changedResults(protocol, seed)).to.deep.equal([]);
+      const reached = nothingReached();
+      for (const seed of seeds(5, 300))
+        expect(await changedResults(protocol, seed, reached)).to.deep.equal([]);
+      for (const [situation, count] of Object.entries(reached)) expect(count, situation).to.be.above(0);
     });
 
     it('change acknowledged results when a replica applies operations whose version it lacks', async () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
+import { ChangeDigest } from '../../../../machines/replication/agreement/change-digest.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
-import { ChangeDigest } from '../../../../machines/replication/change-digest.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
 import { encodeChunk } from '../../../../machines/replication/sessions/command.ts';
 import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
@@ -307,66 +307,48 @@ for (const protocol of PROTOCOL_NAMES) {
         expect(await releases.balances()).to.deep.equal([balance, balance, balance]);
       });
 
-    it('lets a new operation wait for the switch, without holding up the others', async () => {
+    it('rejects a new operation before the switch, so that no later call overtakes it, and leaves its key unused', async () => {
       await using releases = await Releases.start(protocol, '1');
       const client = await releases.client();
+      const double = () => client.execute(accountOf('2 1'), ['double', 'keyed'], { idempotencyKey: 'k' });
       await releases.roll('2 1', [0, 1]);
-      const doubled = client.execute(accountOf('2 1'), ['double', 'waiting']);
+      const calls = [
+        double().catch(({ code }) => code),
+        client.execute(accountOf('2 1'), ['credit', 'later']),
+      ];
+      expect(await releases.drive(Promise.all(calls))).to.deep.equal(['SYNOD_UNKNOWN_OPERATION', 1]);
+      await releases.roll('2 1', [2]);
+      expect([await releases.drive(double()), await releases.drive(double())]).to.deep.equal([2, 2]);
+    });
+
+    it('lets a caller wait for the switch, without holding up the other calls of its client', async () => {
+      await using releases = await Releases.start(protocol, '1');
+      const client = await releases.client();
+      const account = accountOf('2 1');
+      await releases.roll('2 1', [0, 1]);
+      const doubled = client
+        .waitForVersion(account)
+        .then(() => client.execute(account, ['double', 'waiting']));
       expect(await releases.credit()).to.equal(1);
-      const impatient = client.execute(accountOf('2 1'), ['double', 'impatient'], { timeoutMs: 1000 });
-      expect(await releases.drive(impatient.catch(({ code }) => code))).to.equal('SYNOD_UNKNOWN_OPERATION');
       await releases.roll('2 1', [2]);
       expect(await releases.drive(doubled)).to.equal(2);
     });
 
-    it('keeps the order of the operations that wait for a switch, and is not idle meanwhile', async () => {
-      await using releases = await Releases.start(protocol, '1');
-      const client = await releases.client();
-      await releases.credit();
-      const doubled: Promise<number>[] = [];
-      for (const id of 'abcde') {
-        doubled.push(client.execute(accountOf('2 1'), ['double', id], { timeoutMs: 60_000 }));
-        await releases.wait(130);
-      }
-      const whenIdle = client.idle().then(() => client.query(accountOf('2 1'), null));
-      await releases.roll('2 1', [0, 1, 2]);
-      expect(await releases.drive(Promise.all(doubled))).to.deep.equal([2, 4, 8, 16, 32]);
-      expect(await releases.drive(whenIdle)).to.include({ balance: 32 });
-    });
-
-    it('sends a long queue of waiting operations in order, without a round trip for each', async () => {
-      await using releases = await Releases.start(protocol, '1');
-      const client = await releases.drive(releases.cluster.client({ inFlightMax: 400 }));
-      await releases.credit();
-      await releases.roll('2 1', [0, 1]);
-      const doubled: Promise<number>[] = [];
-      for (const _ of [1, 2, 3]) {
-        for (let count = 0; count < 300; count++)
-          doubled.push(client.execute(accountOf('2 1'), ['double', 'waiting'], { timeoutMs: 1500 }));
-        await releases.wait(20);
-      }
-      await releases.close([2]);
-      await releases.start('2 1', [2]);
-      const balances = await releases.drive(Promise.all(doubled));
-      expect(balances).to.deep.equal(doubled.map((_, index) => 2 ** (index + 1)));
-    });
-
-    it('ends the wait for a switch as soon as the signal is aborted, and leaves the key unused', async () => {
+    it('ends the wait for a switch at the timeout, on an abort, and for an unknown application', async () => {
       await using releases = await Releases.start(protocol, '1');
       const client = await releases.client();
       const controller = new AbortController();
-      const double = (signal?: AbortSignal) =>
-        client.execute(accountOf('2 1'), ['double', 'keyed'], {
-          idempotencyKey: 'k',
-          ...(signal && { signal }),
-        });
-      await releases.credit();
-      const aborted = double(controller.signal).catch(({ code }) => code);
-      await releases.wait(1000);
+      const waits = [
+        client.waitForVersion(accountOf('2 1'), { timeoutMs: 1000 }),
+        client.waitForVersion(accountOf('2 1'), { signal: controller.signal }),
+        client.waitForVersion({ name: 'typo', version: '1' }),
+      ].map((wait) => wait.catch((error) => error));
+      await releases.wait(500);
       controller.abort();
-      expect(await aborted).to.equal('SYNOD_GIVEN_UP');
-      await releases.roll('2 1', [0, 1, 2]);
-      expect([await releases.drive(double()), await releases.drive(double())]).to.deep.equal([2, 2]);
+      const errors = await releases.drive(Promise.all(waits));
+      const codes = errors.map(({ code }) => code);
+      expect(codes).to.deep.equal(['SYNOD_TIMEOUT', 'SYNOD_GIVEN_UP', 'SYNOD_UNKNOWN_APPLICATION']);
+      expect(errors[0].message).to.include('version 1 is in force');
     });
 
     it('adds an application with a version one node at a time', async () => {

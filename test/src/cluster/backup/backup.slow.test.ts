@@ -12,6 +12,9 @@ import {
   restoreBackup,
 } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { until } from '../../../until.ts';
+import { threadNumbers } from './thread-numbers.ts';
 
 const KEYS = 10;
 /** The size of each value: the write's sequence number, followed by filler bytes. */
@@ -45,6 +48,30 @@ describe('backup and restore', () => {
       },
     };
   }
+
+  for (const protocol of ['raft', 'paxos'] as const)
+    it(`copies differing replicas only from the named node, which needs no majority: ${protocol}`, async () => {
+      const [file, dataDir] = [join(folder, 'chosen.backup'), join(folder, 'restored')];
+      const options = { protocol, nodes: 3, application: threadNumbers, onWarning: () => {} };
+      let acknowledged: number;
+      {
+        await using cluster = await createCluster(options);
+        const { leader } = await cluster.status();
+        const client = await cluster.client();
+        acknowledged = await client.execute(threadNumbers, null);
+        await until(async () => (await cluster.status()).differences.length === 2);
+        for (const node of cluster.nodes) {
+          const read = () => client.query(threadNumbers, null, { consistency: 'stale', node });
+          expect(await rejectionOf(read())).to.include({ code: 'SYNOD_REPLICAS_DIFFER' });
+        }
+        expect(await rejectionOf(cluster.backUp(file))).to.include({ code: 'SYNOD_REPLICAS_DIFFER' });
+        for (const node of cluster.nodes) if (node !== leader) await cluster.crash(node);
+        await cluster.backUp(file, { node: leader });
+      }
+      await restoreBackup({ file, dataDir, protocol, nodes: 3 });
+      await using cluster = await createCluster({ ...options, dataDir });
+      expect(await (await cluster.client()).query(threadNumbers, null)).to.equal(acknowledged);
+    });
 
   /** Backs up a new cluster that `fill` has populated, and returns the backup's path. */
   async function backUpNew(

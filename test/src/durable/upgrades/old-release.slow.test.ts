@@ -139,7 +139,7 @@ describe('a live process of release 0.5.0', () => {
     await Promise.all(founders.slice(0, 2).map((founder) => founder.kill()));
     const [first] = await Promise.all(places.slice(0, 2).map((place) => open(CURRENT, place)));
     const refusal =
-      'runs Synod 0.5.0 or earlier, which cannot run beside a release with wire version 5. Stop all';
+      'runs Synod 0.5.0 or earlier, which cannot run beside a release with wire version 6. Stop all';
     const hasWarned = ({ messages }: ReleaseProcess, peer: string) =>
       until(() => messages.some((message) => new RegExp(`${peer} ${refusal}`).test(message)));
     await hasWarned(first!, `^node 2 at ${members[2]}`);

@@ -1,6 +1,6 @@
-import type { Application } from './application/application.ts';
+import type { Application } from '../application/application.ts';
+import type { DigestTotals } from '../state-records.ts';
 import { ChangeDigest, SLOTS_KEPT } from './change-digest.ts';
-import type { DigestTotals } from './state-records.ts';
 
 /** The digests of a replica, for another replica to compare with its own. */
 export interface ChangeReport {

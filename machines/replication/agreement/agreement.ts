@@ -1,7 +1,9 @@
-import type { JournalView, JournalWrite } from '../../actors/storage/journal.ts';
-import type { Application } from './application/application.ts';
-import { type DifferingNode, NoSnapshotSourceError, ReplicasDifferError } from './errors.ts';
-import type { ChangeReport, Comparison, ReplicaDigests } from './replica-digests.ts';
+import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { Application } from '../application/application.ts';
+import { type DifferingNode, NoSnapshotSourceError, ReplicasDifferError } from '../errors.ts';
+import { OutageTimers, type Round } from './outage-timers.ts';
+import { type AgreementReport, type Found, type PeerDifference, PeerReplicas } from './peer-replicas.ts';
+import type { ReplicaDigests } from './replica-digests.ts';
 import { type Divergence, loadVerdicts, type Verdict, verdictsRecord } from './verdicts.ts';
 
 /*
@@ -15,27 +17,12 @@ import { type Divergence, loadVerdicts, type Verdict, verdictsRecord } from './v
  *
  * A verdict is stored. It ends when a majority backs the replica, or when a snapshot replaces the data.
  *
- * An outvoted replica passes on its log, but no snapshot. A lagging replica is *stranded* if only outvoted replicas are
+ * A replica with a verdict passes on its log, but no snapshot. A lagging replica is *stranded* if only such replicas are
  * ahead of it, and their logs lack its next slot. It cannot serve, so it leaves the leadership to them.
  */
 
 /** The rounds that a replica waits for the digests of a majority, before it rejects calls. */
 const SUSPECTED_ROUNDS = 12;
-/** A peer that has not reported for this many rounds may be down. */
-const QUIET_ROUNDS = 5;
-/** An outvoted node seeks the leadership after this many election timeouts in which no other node has won it. */
-const LAST_RESORT_TIMEOUTS = 5;
-/** A replica is stranded after this many election timeouts. By then, an outvoted node has passed on the log that it has. */
-const STRANDED_TIMEOUTS = 2 * LAST_RESORT_TIMEOUTS;
-
-/** What a replica reports to the others about its data. */
-export interface AgreementReport extends ChangeReport {
-  /** The applications in which the sender is outvoted. */
-  readonly outvotedIn?: readonly string[];
-  /** The nodes that differ from the sender, where a majority backs the sender. */
-  readonly outvotes?: readonly (readonly [application: string, node: string])[];
-  readonly isStranded?: true;
-}
 
 /** A divergence: two replicas applied the same operations but ended up with different data. */
 export interface Difference {
@@ -45,75 +32,26 @@ export interface Difference {
   readonly index: number;
 }
 
-/** The cluster as a replica sees it in one round of its periodic timer. */
-export interface Round {
-  readonly node: string;
-  readonly leader: string | undefined;
-  /** The last slot that the replica has applied. Undefined while it installs a snapshot or replays deferred operations. */
-  readonly applied: number | undefined;
-  /** All nodes that receive the log. */
-  readonly members: readonly string[];
-  /** A quorum is a majority of each of these lists. */
-  readonly voterSets: readonly (readonly string[])[];
-  readonly roundMs: number;
-  readonly electionTimeoutMs: number;
-}
-
-/** How the data of one application on a peer compares with the local data. */
-interface Relation {
-  version: string | undefined;
-  /** The writes of the slots after `from`, up to and including `equalAt`, are the same on both replicas. */
-  from: number;
-  equalAt: number;
-  difference: PeerDifference | undefined;
-}
-
-interface PeerDifference extends Divergence {
-  rounds: number;
-  /** Whether a majority backs the local replica. */
-  isBacked: boolean;
-  /** Whether the peer knows that it is outvoted. */
-  isConceded: boolean;
-  /** Whether the peer says that a majority backs it. */
-  isOutvotedByPeer: boolean;
-}
-
-interface Peer {
-  quietRounds: number;
-  applied: number;
-  isStranded: boolean;
-  /** `unknown` while the peer replays deferred operations. */
-  data: 'sound' | 'outvoted' | 'none' | 'unknown';
-  /** A report of a slot that the local replica has not applied yet. */
-  pending: AgreementReport | undefined;
-  readonly relations: Map<string, Relation>;
-}
-
 /** Decides whether this replica's data may be served, by comparing it with the data of the other replicas. */
 export class Agreement {
   readonly #applications: readonly Application[];
   readonly #digests: ReplicaDigests;
-  readonly #peers = new Map<string, Peer>();
+  readonly #peers: PeerReplicas;
+  readonly #timers: OutageTimers;
   readonly #verdicts = new Map<string, Verdict>();
   /** The stored disputes about applications that this replica does not have. */
   #otherVerdicts: readonly Verdict[] = [];
   readonly #suspected = new Set<string>();
   readonly #warned = new Set<string>();
   #round: Round | undefined;
-  #hasSeenDifference = false;
   #hasTallied = false;
   #isUnsaved = false;
-  /** How long no leader has been known, although peers were reachable. */
-  #leaderlessMs = 0;
-  /** How much longer this node keeps a leadership that no other node has won. */
-  #lastResortMs = 0;
-  #runningMs = 0;
-  /** How long the replica has applied nothing under a leader, while only outvoted replicas were ahead. */
-  #stalledMs = 0;
 
   constructor(applications: readonly Application[], digests: ReplicaDigests) {
     this.#applications = applications;
     this.#digests = digests;
+    this.#peers = new PeerReplicas(digests);
+    this.#timers = new OutageTimers(this.#peers);
   }
 
   /** Continues with the data in the store, whose last slot is `applied`. */
@@ -121,7 +59,7 @@ export class Agreement {
     const stored = loadVerdicts(store);
     // A verdict about a later slot concerns data that was deleted to make room for a snapshot.
     const verdicts = stored?.verdicts.filter(({ index }) => index <= applied) ?? [];
-    this.#hasSeenDifference = stored !== undefined;
+    this.#peers.hasSeenDifference = stored !== undefined;
     this.#hasTallied = stored?.hasTallied ?? false;
     this.#isUnsaved = false;
     this.#peers.clear();
@@ -149,7 +87,9 @@ export class Agreement {
 
   /** The writes that end all verdicts, for the transaction that switches to a snapshot. */
   get resetWrites(): JournalWrite[] {
-    return this.#hasSeenDifference ? [verdictsRecord({ hasTallied: this.#hasTallied, verdicts: [] })] : [];
+    return this.#peers.hasSeenDifference
+      ? [verdictsRecord({ hasTallied: this.#hasTallied, verdicts: [] })]
+      : [];
   }
 
   /**
@@ -168,7 +108,7 @@ export class Agreement {
 
   /** Whether the replica knows of no difference at all. */
   get isUnanimous(): boolean {
-    return this.servesAll && this.#differences().next().done === true;
+    return this.servesAll && this.#peers.differences().next().done === true;
   }
 
   get isOutvoted(): boolean {
@@ -186,51 +126,49 @@ export class Agreement {
    * some application, or this node may be the only one whose log can win an election.
    */
   get mayLead(): boolean {
-    if (this.#isStranded) return false;
-    return !this.isOutvoted || this.#isLastResort;
+    if (this.#timers.isStranded) return false;
+    return !this.isOutvoted || this.#timers.isLastResort;
   }
 
   /** The voters that should lead in place of this node. Empty unless this node is outvoted. */
   get successors(): string[] {
     if (!this.isOutvoted) return [];
-    return this.#otherVoters().filter((node) => {
-      const peer = this.#peers.get(node);
-      return peer?.data === 'sound' && peer.quietRounds < QUIET_ROUNDS && !peer.isStranded;
-    });
+    return this.#otherVoters().filter((node) => this.#peers.couldLead(node));
   }
 
   /** Whether a leader that cannot choose its successor should step down, so that the others hold an election. */
   get mustStepDown(): boolean {
-    if (this.#isStranded) return true;
-    return this.isOutvoted && this.#lastResortMs <= 0 && this.successors.length > 0;
+    if (this.#timers.isStranded) return true;
+    return this.isOutvoted && !this.#timers.wasLastResortRecently && this.successors.length > 0;
   }
 
-  /**
-   * Whether snapshots and backups may copy this replica. A copy of an outvoted replica could outvote the correct ones, so
-   * it is a source only if no voter has better data.
-   */
+  /** Whether snapshots and backups may copy this replica. A copy is one more vote for its data. */
   get isSource(): boolean {
-    if (this.#suspected.size > 0) return false;
-    if (!this.isOutvoted) return true;
-    if (this.#round === undefined) return false;
-    return this.#otherVoters().every((node) => {
-      const data = this.#peers.get(node)?.data;
-      return data === 'outvoted' || data === 'none';
-    });
+    if (this.#suspected.size > 0 || this.#otherVerdicts.length > 0) return false;
+    return this.#verdicts
+      .values()
+      .every((verdict) => verdict.kind === 'disputed' && this.#isUnopposed(verdict));
   }
 
   /**
-   * Returns whether this replica is outvoted, and no sound replica can supply a snapshot with the slots after `applied`.
-   * After a start, the other nodes first get some time to come up.
+   * Returns whether neither this replica nor another one can supply a snapshot with the slots after `applied`. After a start,
+   * the other nodes first get some time to come up.
    */
   isLastResortAfter(applied: number): boolean {
-    if (!this.isOutvoted || this.#round === undefined) return false;
-    if (this.#runningMs < LAST_RESORT_TIMEOUTS * this.#round.electionTimeoutMs) return false;
-    return this.#peersAhead(applied).every(({ data }) => data === 'outvoted');
+    if (this.isSource || !this.#timers.hasSettled) return false;
+    return this.#peers.aheadOf(applied).every(({ withholdsData }) => withholdsData);
   }
 
   isPeerOutvoted(node: string): boolean {
-    return this.#peers.get(node)?.data === 'outvoted';
+    return this.#peers.dataOf(node) === 'outvoted';
+  }
+
+  /** Returns the error that explains why this replica is no source, unless it is still waiting for a verdict. */
+  whyNoSource(node: string): ReplicasDifferError | undefined {
+    const [verdict] = [...this.#verdicts.values(), ...this.#otherVerdicts];
+    if (verdict === undefined || this.isSource) return undefined;
+    const { application, other, index, kind } = verdict;
+    return this.#errorOf({ application, nodes: [node, other], index }, kind);
   }
 
   /** Returns whether the replica executes an application's calls, makes them wait, or rejects them. */
@@ -257,24 +195,27 @@ export class Agreement {
   get report(): AgreementReport | undefined {
     const { report } = this.#digests;
     if (report === undefined) return undefined;
-    if (!this.#hasSeenDifference && !this.#isStranded) return report;
+    if (!this.#peers.hasSeenDifference && !this.#timers.isStranded) return report;
     const { outvotedIn } = this;
     // An outvoted replica outvotes no other one, because the voter that backed it may have changed sides.
-    const outvotes = this.#differences()
+    const outvotes = this.#peers
+      .differences()
       .filter(({ application, difference }) => difference.isBacked && !outvotedIn.includes(application))
       .map(({ application, other }) => [application, other] as const);
     return {
       ...report,
       outvotedIn,
       outvotes: [...outvotes],
-      ...(this.#isStranded && { isStranded: true }),
+      ...(!this.isSource && { withholdsData: true }),
+      ...(this.#timers.isStranded && { isStranded: true }),
     };
   }
 
   /** The current differences from other nodes, once their consequences are in force. */
   differencesOf(node: string): Difference[] {
-    if (!this.#hasSeenDifference) return [];
-    const differences = this.#differences()
+    if (!this.#peers.hasSeenDifference) return [];
+    const differences = this.#peers
+      .differences()
       .filter(({ application, difference: { isConceded, rounds } }) =>
         this.#verdicts.has(application) ? true : isConceded || rounds >= SUSPECTED_ROUNDS,
       )
@@ -295,37 +236,18 @@ export class Agreement {
 
   /** Records the report that the replica of `node` has received from `other`, which has applied `applied` slots. */
   noteReport(node: string, other: string, applied: number, report: AgreementReport | undefined): void {
-    const peer = this.#peers.getOrInsertComputed(other, newPeer);
-    peer.quietRounds = 0;
-    peer.applied = applied;
-    peer.isStranded = report?.isStranded === true;
-    if (report === undefined) {
-      peer.data = applied === 0 ? 'none' : 'unknown';
-      peer.pending = undefined;
-      if (applied === 0) peer.relations.clear();
-      return;
-    }
-    peer.data = report.outvotedIn?.length ? 'outvoted' : 'sound';
-    this.#comparePending(node, other, peer);
-    // Keep the oldest report, because a replica that lags would never reach the newest one.
-    if (this.#digests.isAhead(report)) peer.pending ??= report;
-    else this.#compare(node, other, peer, report);
+    this.#peers.noteReport(node, other, applied, report);
   }
 
   /** Updates the verdicts, and returns the warnings that are new. */
   judge(round: Round): (ReplicasDifferError | NoSnapshotSourceError)[] {
-    const wasStranded = this.#isStranded;
-    this.#countStalled(round);
-    this.#runningMs += round.roundMs;
+    const wasStranded = this.#timers.isStranded;
+    this.#timers.countRound(round);
     this.#round = round;
-    const waits = this.#isStranded && !wasStranded ? [new NoSnapshotSourceError(round.node)] : [];
-    for (const [other, peer] of this.#peers) {
-      peer.quietRounds += 1;
-      if (round.members.includes(other)) this.#comparePending(round.node, other, peer);
-      else this.#peers.delete(other);
-    }
-    if (!this.#hasSeenDifference) return waits;
-    for (const { application, difference } of this.#differences()) {
+    const waits = this.#timers.isStranded && !wasStranded ? [new NoSnapshotSourceError(round.node)] : [];
+    this.#peers.beginRound(round.node, round.members);
+    if (!this.#peers.hasSeenDifference) return waits;
+    for (const { application, difference } of this.#peers.differences()) {
       difference.rounds += 1;
       difference.isBacked = this.#isBacked(round, application, difference);
       if (this.#hasTallied || !this.#isTallied(application, difference)) continue;
@@ -333,7 +255,7 @@ export class Agreement {
       this.#isUnsaved = true;
     }
     for (const { name } of this.#applications) this.#judgeApplication(round, name);
-    this.#countLeaderless(round);
+    this.#timers.countLeaderless(round);
     return [...this.#newWarnings(round), ...waits];
   }
 
@@ -345,7 +267,8 @@ export class Agreement {
     }
     this.#suspected.delete(application);
     if (this.#verdicts.get(application)?.kind === 'outvoted') return;
-    const open = this.#differences()
+    const open = this.#peers
+      .differences()
       .filter((found) => found.application === application && !found.difference.isBacked)
       .toArray();
     const lost = open.find(({ difference }) => difference.isOutvotedByPeer);
@@ -366,73 +289,30 @@ export class Agreement {
   #isBacked({ node, voterSets }: Round, application: string, { after, index }: Divergence): boolean {
     const agrees = (voter: string): boolean => {
       if (voter === node) return true;
-      const relation = this.#peers.get(voter)?.relations.get(application);
+      const relation = this.#peers.relationTo(voter, application);
       return relation !== undefined && relation.from <= after && relation.equalAt >= index;
     };
     return voterSets.every((voters) => 2 * voters.filter(agrees).length > voters.length);
+  }
+
+  /** Returns whether all voters that have differed in a dispute have lost their data since, as in a rebuild. */
+  #isUnopposed({ application }: Verdict): boolean {
+    if (this.#round === undefined) return false;
+    return this.#otherVoters().every((voter) => {
+      if (this.#peers.dataOf(voter) === 'none') return true;
+      const relation = this.#peers.relationTo(voter, application);
+      return relation !== undefined && relation.difference === undefined;
+    });
   }
 
   /** Returns whether no further vote can change the outcome of a difference. */
   #isTallied(application: string, { isBacked, isOutvotedByPeer, index }: PeerDifference): boolean {
     if (isBacked || isOutvotedByPeer) return true;
     return this.#otherVoters().every((voter) => {
-      const relation = this.#peers.get(voter)?.relations.get(application);
+      const relation = this.#peers.relationTo(voter, application);
       if (relation === undefined) return false;
       return relation.difference !== undefined || relation.equalAt >= index;
     });
-  }
-
-  #comparePending(node: string, other: string, peer: Peer): void {
-    const { pending } = peer;
-    if (pending === undefined || this.#digests.isAhead(pending)) return;
-    peer.pending = undefined;
-    this.#compare(node, other, peer, pending);
-  }
-
-  #compare(node: string, other: string, { relations }: Peer, report: AgreementReport): void {
-    const comparisons = this.#digests.compare(other, report);
-    if (comparisons === undefined) return;
-    for (const application of relations.keys())
-      if (!comparisons.some((compared) => compared.application === application))
-        relations.delete(application);
-    for (const comparison of comparisons) {
-      const relation = relations.getOrInsertComputed(comparison.application, () => newRelation(comparison));
-      updateRelation(relation, comparison, report, node);
-      if (!comparison.isEqual) this.#hasSeenDifference = true;
-    }
-  }
-
-  #countStalled({ applied, leader, roundMs }: Round): void {
-    const ahead = applied !== undefined && applied === this.#round?.applied ? this.#peersAhead(applied) : [];
-    const isStalled = ahead.length > 0 && ahead.every(({ data }) => data === 'outvoted');
-    if (!isStalled) this.#stalledMs = 0;
-    else if (leader !== undefined) this.#stalledMs += roundMs;
-  }
-
-  get #isStranded(): boolean {
-    if (this.#round === undefined) return false;
-    return this.#stalledMs >= STRANDED_TIMEOUTS * this.#round.electionTimeoutMs;
-  }
-
-  /** Returns the reachable peers that have applied a slot after `applied`. */
-  #peersAhead(applied: number): Peer[] {
-    return [...this.#peers.values()].filter(
-      (peer) => peer.applied > applied && peer.quietRounds < QUIET_ROUNDS,
-    );
-  }
-
-  #countLeaderless({ leader, roundMs, electionTimeoutMs }: Round): void {
-    const hasContact = this.#peers.values().some(({ quietRounds }) => quietRounds < QUIET_ROUNDS);
-    if (leader !== undefined) this.#leaderlessMs = 0;
-    else if (hasContact) this.#leaderlessMs += roundMs;
-    this.#lastResortMs = this.#isLastResort
-      ? LAST_RESORT_TIMEOUTS * electionTimeoutMs
-      : Math.max(0, this.#lastResortMs - roundMs);
-  }
-
-  get #isLastResort(): boolean {
-    if (this.#round === undefined) return false;
-    return this.#leaderlessMs >= LAST_RESORT_TIMEOUTS * this.#round.electionTimeoutMs;
   }
 
   /** An outvoted node warns about itself, and a leader about each node that differs from it. */
@@ -450,20 +330,16 @@ export class Agreement {
     return warnings;
   }
 
-  #errorOf({ application, nodes: [node, other], index }: Difference): ReplicasDifferError {
+  #errorOf(
+    { application, nodes: [node, other], index }: Difference,
+    kind = this.#verdicts.get(application)?.kind,
+  ): ReplicasDifferError {
     const version = this.#find(application)?.version;
-    const relation = this.#peers.get(other)?.relations.get(application);
+    const relation = this.#peers.relationTo(other, application);
     const own: DifferingNode = [node, version];
     const theirs: DifferingNode = [other, relation === undefined ? version : relation.version];
-    const kind = this.#verdicts.get(application)?.kind;
     if (kind === 'disputed') return new ReplicasDifferError(application, own, theirs, index, undefined);
     return new ReplicasDifferError(application, own, theirs, index, kind === 'outvoted' ? node : other);
-  }
-
-  *#differences(): Generator<Found, undefined> {
-    for (const [other, { relations }] of this.#peers)
-      for (const [application, { difference }] of relations)
-        if (difference !== undefined) yield { application, other, difference };
   }
 
   #otherVoters(): string[] {
@@ -474,59 +350,4 @@ export class Agreement {
   #find(application: string): Application | undefined {
     return this.#applications.find(({ name }) => name === application);
   }
-}
-
-interface Found {
-  readonly application: string;
-  readonly other: string;
-  readonly difference: PeerDifference;
-}
-
-function newPeer(): Peer {
-  return {
-    quietRounds: 0,
-    applied: 0,
-    isStranded: false,
-    data: 'unknown',
-    pending: undefined,
-    relations: new Map(),
-  };
-}
-
-function newRelation({ version, from }: Comparison): Relation {
-  return { version, from, equalAt: from, difference: undefined };
-}
-
-function updateRelation(
-  relation: Relation,
-  comparison: Comparison,
-  report: AgreementReport,
-  node: string,
-): void {
-  const { application, version, from, isEqual } = comparison;
-  const { index, outvotedIn = [], outvotes = [] } = report;
-  // The peer has replaced its data with a snapshot whose digests start elsewhere.
-  if (from !== relation.from) Object.assign(relation, newRelation(comparison));
-  relation.version = version;
-  if (isEqual) {
-    relation.equalAt = Math.max(relation.equalAt, index);
-    // A report of an earlier slot, which may have been delayed, does not disprove a difference.
-    if (relation.difference !== undefined && index >= relation.difference.index)
-      relation.difference = undefined;
-    return;
-  }
-  // The peer has applied these slots again after a crash, with another outcome.
-  if (index <= relation.equalAt) relation.equalAt = from;
-  relation.difference ??= {
-    after: relation.equalAt,
-    index,
-    rounds: 0,
-    isBacked: false,
-    isConceded: false,
-    isOutvotedByPeer: false,
-  };
-  relation.difference.isConceded = outvotedIn.includes(application);
-  relation.difference.isOutvotedByPeer = outvotes.some(
-    ([name, loser]) => name === application && loser === node,
-  );
 }

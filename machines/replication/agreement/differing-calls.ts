@@ -1,16 +1,16 @@
-import { isRefusal, listResults, unlistResults } from '../shared/refusal.ts';
-import { DISPUTED } from './application/known-applications.ts';
-import { REPLICAS_DIFFER, type ReplicasDifferError } from './errors.ts';
-import type { ReplicaContext } from './replica-context.ts';
-import type { Answers, Followed, Outcome, ReplicaStatus } from './sessions/client-messages.ts';
+import { isRefusal, listResults, unlistResults } from '../../shared/refusal.ts';
+import { DISPUTED } from '../application/known-applications.ts';
+import { REPLICAS_DIFFER, type ReplicasDifferError } from '../errors.ts';
+import type { ReplicaContext } from '../replica-context.ts';
+import type { Answers, Followed, Outcome, ReplicaStatus } from '../sessions/client-messages.ts';
 import {
   decodeIfOperations,
   encodeChunk,
   type NamedOperation,
   type OperationsChunk,
-} from './sessions/command.ts';
-import { answerIfNewer, answersTo, type WaitingQuery, type Watcher } from './sessions/queries.ts';
-import { DISCARDED } from './sessions/session-table.ts';
+} from '../sessions/command.ts';
+import { answerIfNewer, answersTo, type WaitingQuery, type Watcher } from '../sessions/queries.ts';
+import { DISCARDED } from '../sessions/session-table.ts';
 
 // What a replica does with the calls of an application whose data differs between replicas; see `agreement.ts`.
 
@@ -100,13 +100,15 @@ export function differenceStatusOf({
   node,
   leader,
   state: { agreement },
-}: Replica): Pick<ReplicaStatus, 'differences' | 'outvoted'> {
+}: Replica): Pick<ReplicaStatus, 'differences' | 'outvoted' | 'whyNoSource'> {
   const differences = leader === node ? agreement.differencesOf(node) : [];
-  const { outvotedIn: applications, isSource } = agreement;
+  const { outvotedIn: applications } = agreement;
+  const whyNoSource = agreement.whyNoSource(node)?.message;
   const reason = applications.map((name) => agreement.errorOf(node, name)!.message)[0];
   return {
     ...(differences.length > 0 && { differences }),
-    ...(reason !== undefined && { outvoted: { applications, reason, isSource } }),
+    ...(reason !== undefined && { outvoted: { applications, reason } }),
+    ...(whyNoSource !== undefined && { whyNoSource }),
   };
 }
 

@@ -1,6 +1,6 @@
-import { pack, unpack } from '../../actors/encoding/codec.ts';
-import type { JournalKey, JournalView, JournalWrite } from '../../actors/storage/journal.ts';
-import { isNonNegativeInteger } from '../shared/integers.ts';
+import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { isNonNegativeInteger } from '../../shared/integers.ts';
 
 /** The record describes this node's copy of the data, so snapshots and backups omit it. */
 const VERDICTS_KEY: JournalKey = ['agreement'];

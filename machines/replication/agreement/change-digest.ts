@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
-import { checksumOf } from '../../actors/encoding/checksum.ts';
-import { pack } from '../../actors/encoding/codec.ts';
-import type { Span } from '../../actors/encoding/span.ts';
-import type { Packable } from '../../actors/storage/cache/record-payload.ts';
-import type { FailedOperation } from '../shared/refusal.ts';
+import { checksumOf } from '../../../actors/encoding/checksum.ts';
+import { pack } from '../../../actors/encoding/codec.ts';
+import type { Span } from '../../../actors/encoding/span.ts';
+import type { Packable } from '../../../actors/storage/cache/record-payload.ts';
+import type { FailedOperation } from '../../shared/refusal.ts';
 
 /**
  * The number of recent slots whose totals a replica keeps, so that it can compare itself with a replica that
