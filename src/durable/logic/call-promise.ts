@@ -56,6 +56,12 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
     return this.#reads > 0 || this.#handlers.length > 0;
   }
 
+  /** Whether the function has passed the promise, or one derived from it, to `Promise.race`, `Promise.all` or the like. */
+  get isCombined(): boolean {
+    if (this.#reads > 0 && this.#handlers.some((handlers) => handlers.every(isResolver))) return true;
+    return this.#derived.some(({ isCombined }) => isCombined);
+  }
+
   /**
    * Whether only races that are already decided wait for the promise. False if the promise or the winner is wrapped in an
    * async helper, whose own promise hides the race.

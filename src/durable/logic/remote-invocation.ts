@@ -243,7 +243,9 @@ function settle(self: AnyActorRef, state: State, response: Response, success: 'r
   // An actor that has finished keeps no watchers.
   if (kind !== 'done' && kind !== 'cancelled') release(self, state, false);
   if (kind === success) return { status: 'done', output: value, error: undefined };
-  return { status: 'error', output: undefined, error: errorOf(response, state.target!) };
+  const error = errorOf(response, state.target!);
+  if (response.isResumable && success === 'reply') Object.assign(error as Error, { mayStillReply: true });
+  return { status: 'error', output: undefined, error };
 }
 
 /** Fails the waiting actor if its target could not store a value, because a fallback could repeat the work. Returns whether it does. */

@@ -27,6 +27,8 @@ export interface Response extends EventObject {
   readonly value: unknown;
   /** Set if the awaited work may have succeeded, but a value could not be stored. `value` is that error. */
   readonly isUnstored?: true;
+  /** Set if the actor has failed, but its retry would still do the awaited work. */
+  readonly isResumable?: true;
 }
 
 /** The rule for an event that is passed to another actor. */
@@ -156,11 +158,13 @@ export function rejectionOf(
 /** Converts the notification of a watcher to a response. A stopped actor is `done` without an output. */
 export function responseOf({ kind, data, reason, isCancelled }: EndOperation, value: unknown): Response {
   const end = kind === 'error' ? 'failed' : data === undefined ? 'stopped' : 'done';
-  const isUnstored = end === 'failed' && reason === undefined && isFailureToStore(value);
+  const isResumable = end === 'failed' && reason === undefined;
+  const isUnstored = isResumable && isFailureToStore(value);
   return {
     type: RESPONSE,
     kind: isCancelled ? 'cancelled' : (reason ?? end),
     value,
     ...(isUnstored && { isUnstored }),
+    ...(isResumable && { isResumable }),
   };
 }

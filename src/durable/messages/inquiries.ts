@@ -117,6 +117,8 @@ export interface FailedRelations {
   readonly waiters: readonly Watcher[];
   /** The invocation whose request has caused the failure. */
   readonly requester: Watcher | undefined;
+  /** Whether it has failed on the failure of an actor that it was waiting for. */
+  readonly isDueToAwaited: boolean;
   /** See `ActorRecord.handledBy`. */
   readonly handledBy: ActorKey | undefined;
 }

@@ -89,7 +89,8 @@ export class CallerCheck {
         const caller = await this.#callerAt(dependent);
         const reason = reasonOf(name, callee, caller, waiter);
         if (reason !== undefined) return new FailureHandledError(key, dependent, reason);
-        const stillMayCleanUp = mayCleanUp && cancellation !== 'ignored';
+        // A cancellation reaches only callees.
+        const stillMayCleanUp = mayCleanUp && cancellation !== 'ignored' && waiter === undefined;
         pending.push({ name: uniqueName(dependent), callee: caller!, mayCleanUp: stillMayCleanUp });
       }
     }
@@ -141,7 +142,9 @@ function reasonOf(
   if (caller === undefined) return 'gone';
   if (caller.summary.status === 'done') return 'done';
   if (caller.summary.status !== 'error') return 'active';
-  if (waiter !== undefined) return caller.waiting.has(waiter.path[0]!) ? undefined : 'handled';
+  // An actor that has failed for another reason may have compensated, as after a deadline.
+  if (waiter !== undefined)
+    return caller.relations?.isDueToAwaited && caller.waiting.has(waiter.path[0]!) ? undefined : 'handled';
   const own = caller.relations?.own;
   const owner = callee.relations?.owner;
   if (own && owner && own !== owner) return 'gone';

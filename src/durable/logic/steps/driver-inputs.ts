@@ -94,14 +94,14 @@ export class DriverInputs {
       this.#cause = child === FAILURE ? 'failure' : 'result';
       this.#children.stop(child);
       if (key === undefined) return;
-      if (isEarly || this.#progress.postponesTimerOf(key)) this.#progress.execution.changed.add(key);
+      if (isEarly) this.#progress.execution.changed.add(key);
+      else if (this.#progress.postponesTimerOf(key)) this.#progress.postponeTimerOf(key);
       else this.#end(key, { status: 'done' });
     } else {
       this.#cause = event.type === CANCEL ? 'result' : 'event';
       this.#arrivedKey = this.#host.keyAddressOf(event);
       const kept = withKeyAddress(event, this.#arrivedKey);
-      const nowMs = this.#nowMs();
-      this.#events.add(this.#progress.hasOverdueLoser(nowMs) ? asLate(kept, nowMs) : kept);
+      this.#events.add(this.#progress.hasOverdueLoser ? asLate(kept, this.#nowMs()) : kept);
       this.#arrived = this.#events.list.at(-1);
     }
   }

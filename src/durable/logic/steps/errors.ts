@@ -180,6 +180,15 @@ export class CalleeGoneError extends SynodError {
   }
 }
 
+export class RequestInDoubtError extends SynodError {
+  constructor(request: StepName) {
+    super(
+      'SYNOD_CANNOT_RETRY',
+      `the function cannot repeat its failed ${describeCall(request)}, because a retry of the receiver processes the first one. To continue without the reply, retry with { skip: true }`,
+    );
+  }
+}
+
 export class BlockedCancellationError extends SynodError {
   constructor(name: string, inserted: StepName, stored: StepName) {
     super(

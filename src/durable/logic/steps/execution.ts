@@ -226,8 +226,10 @@ export class Execution {
   }
 
   #problemAtReturn(call: Call): 'unstarted' | 'unfinished' | 'failed' | undefined {
-    if (!hasEffect(call) || call.promise.isAwaited) return undefined;
+    if (!hasEffect(call) || call.promise.isCombined) return undefined;
+    // Even if a helper awaits it, as the callback of a `forEach` does.
     if (call.turn === this.turn && !call.isReplayed) return 'unstarted';
+    if (call.promise.isAwaited) return undefined;
     const status = this.#log.get(call.key)?.status;
     if (status === 'done' || call.promise.isHandled) return undefined;
     return status === 'error' ? 'failed' : 'unfinished';

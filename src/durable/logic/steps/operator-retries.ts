@@ -3,7 +3,7 @@ import { uniqueName } from '../../messages/addresses.ts';
 import type { Call } from './call.ts';
 import { isProtected } from './call.ts';
 import { waitsForAdded } from './changes.ts';
-import { CalleeGoneError, UnrepeatableStepError } from './errors.ts';
+import { CalleeGoneError, RequestInDoubtError, UnrepeatableStepError } from './errors.ts';
 import type { Environment, Execution } from './execution.ts';
 import { compensatedAmong } from './handled-failures.ts';
 import type { StepsHost } from './host.ts';
@@ -70,6 +70,7 @@ export class OperatorRetries {
    * again from its start.
    * @throws UnrepeatableStepError if the function has already reacted to the failure.
    * @throws CalleeGoneError if a call would have to start its callee again.
+   * @throws RequestInDoubtError if a request could take effect twice.
    */
   *apply(
     loaded: Execution,
@@ -196,7 +197,7 @@ export class OperatorRetries {
     const isCancelled = (call: Call): boolean =>
       this.#hasCancellation && precedesCancellation(call) && !isProtected(call);
     if (!request.isSkipping)
-      this.#checkCalleesExist(
+      this.#checkRepeatable(
         calls.filter((call) => !isCancelled(call)),
         new Set(request.goneCallees),
       );
@@ -220,9 +221,10 @@ export class OperatorRetries {
     });
   }
 
-  #checkCalleesExist(calls: readonly Call[], gone: ReadonlySet<string>): void {
+  #checkRepeatable(calls: readonly Call[], gone: ReadonlySet<string>): void {
     for (const { key, step } of calls) {
-      const { callee } = this.#log.stepOf(key);
+      const { callee, error } = this.#log.stepOf(key);
+      if (step.kind === 'request' && Object(error).mayStillReply) throw new RequestInDoubtError(step);
       if (callee !== undefined && gone.has(uniqueName(callee))) throw new CalleeGoneError(step, callee);
     }
   }

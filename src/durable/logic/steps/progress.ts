@@ -157,12 +157,17 @@ export class Progress {
     return isBlocked && openSteps.some((step) => step.kind === 'receive' && ahead.has(keyOf(step)));
   }
 
-  /** Returns whether the loser of a race is past its timeout, and is still open only for an event that has arrived in time. */
-  hasOverdueLoser(nowMs: number): boolean {
-    if (this.#events.list.length === 0) return false;
-    return this.#log.openSteps.some(
-      (step) => step.dueAt !== undefined && step.dueAt <= nowMs && this.#isLoserWithEvent(keyOf(step)),
-    );
+  /** Whether the loser of a race is past its timeout. Events that arrive now are too late for it. */
+  get hasOverdueLoser(): boolean {
+    return this.#log.openSteps.some((step) => step.kind === 'receive' && step.isOverdue);
+  }
+
+  /** Lets a timer that has fired start again later. */
+  postponeTimerOf(key: string): void {
+    const step = this.#log.stepOf(key);
+    if (step.kind === 'receive' && this.#isLoserWithEvent(key))
+      this.#log.set(key, { ...step, isOverdue: true });
+    this.execution.changed.add(key);
   }
 
   /** The loser of a race consumes no event, but must not miss one that has arrived in time if the function awaits it again. */

@@ -34,7 +34,7 @@ interface CodeKind extends Fields<AttemptField>, Without<CalleeField | 'dueAt'> 
 }
 
 /** Ends with a timer. A message gets its `dueAt` when it is sent, and a wait without one is open-ended. */
-interface TimedKind extends Fields<'dueAt'>, Without<AttemptField | CalleeField> {
+interface TimedKind extends Fields<'dueAt' | 'isOverdue'>, Without<AttemptField | CalleeField> {
   readonly kind: 'sleep' | 'receive' | 'send' | 'start' | 'reply';
 }
 

@@ -335,6 +335,8 @@ export interface StoredStep extends StepName {
   readonly endedAt?: number;
   /** When a sleep ends, or a `receive` times out. */
   readonly dueAt?: number;
+  /** Set if the timeout of a running `receive` has fired, but waits because an event has arrived in time. */
+  readonly isOverdue?: true;
   /** The id of the child or the timer for which a running step waits. */
   readonly child?: string;
   /** The position of the result among all results. That of an inserted step lies between two others. */

@@ -140,7 +140,13 @@ export function beginRetry(
   // The failure has added this link, but older data lacks it.
   if (record.caller !== undefined) watchers.kept.keep(actor, record.caller);
   const others = responses.filter((response) => response !== later);
-  releaseResponses(services, actor, keptResponses, replaceUnstored(mailboxes, actor, kept, others));
+  releaseResponses(
+    services,
+    actor,
+    keptResponses,
+    replaceUnstored(mailboxes, actor, kept, others),
+    isSkipping,
+  );
   actor.mailbox.noteProcessed(entry);
   clearFailure(directory, actor);
   return undefined;
@@ -202,10 +208,14 @@ function releaseResponses(
   actor: ManagedActor,
   kept: readonly Response[],
   selected: readonly Response[],
+  isSkipping: boolean,
 ): void {
   const obsolete = new Set<Operation>(kept);
   for (const response of selected) {
-    if (isProvisional(actor, response)) watchers.waitAgain(response);
+    // The receiver may have been skipped too, and must not get its request again.
+    const isFinal =
+      isSkipping && isEnd(response) && response.request !== undefined && response.reason === undefined;
+    if (!isFinal && isProvisional(actor, response)) watchers.waitAgain(response);
     // Older data holds its responses in the record.
     else if (!obsolete.delete(response)) mailboxes.append(actor, response);
   }

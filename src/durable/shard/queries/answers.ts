@@ -205,6 +205,7 @@ function relationsOf(record: ActorRecord): FailedRelations {
     awaited: links.map(keyOf),
     waiters: notifiedWaitersOf(watchers, watchers),
     requester: requester && isInvocationPath(requester.path) ? requester : undefined,
+    isDueToAwaited: failedOperation?.kind === 'error',
     handledBy: record.handledBy,
   };
 }

@@ -444,6 +444,51 @@ describe('a bulk retry of an actor whose reply or output another actor has await
       } as Any),
   };
 
+  /** Runs a function with the references to two targets, whose outage then ends. */
+  async function withTargets(when: keyof typeof targets, body: (steps: Any, to: Any[]) => Promise<unknown>) {
+    const outage = { isDown: true, shipments: 0 };
+    const target = targets[when](() => void (outage.isDown ? fails('down')() : outage.shipments++));
+    const run = await started(
+      async (steps: Any) =>
+        body(steps, await Promise.all(['x', 'y'].map((id) => steps.start('open', 'target', { id })))),
+      { machines: { target } },
+    );
+    await run.system.advance(1000);
+    outage.isDown = false;
+    return { ...run, outage };
+  }
+
+  it('sends no request twice for a function that has gone on before it threw the failure', async () => {
+    const { system, actor, outage } = await withTargets('throws on the request', async (steps, [to]) => {
+      const shipment = steps.request('order', to, order);
+      await steps.sleep('pause', 500);
+      return shipment;
+    });
+    await (await system.get('target', 'x'))!.retry();
+    expect(await actor.retry().catch(({ code }: Any) => code)).to.equal('SYNOD_CANNOT_RETRY');
+    await actor.retry({ skip: true });
+    expect([outage.shipments, (await actor.describe()).status]).to.deep.equal([1, 'done']);
+  });
+
+  it('sends no skipped request again', async () => {
+    const { system, outage } = await withTargets('throws on the request', ({ request }, all) =>
+      Promise.all(all.map((to) => request('order', to, order))),
+    );
+    await system.retry({}, { skip: true });
+    await system.advance(1000);
+    expect(outage.shipments).to.equal(0);
+  });
+
+  it('leaves out an actor whose waiter has refunded at a deadline, and has thrown', async () => {
+    const { system, outage } = await withTargets('fails before its output', async (steps, all) => {
+      await Promise.race([...all.map((to) => steps.output('order', to)), steps.sleep('deadline', 10)]);
+      await steps.step('refund', () => {});
+      throw new Error('too late');
+    });
+    expect(await system.retry({ machine: 'target' })).to.deep.equal({ retried: 0, failed: 0, handled: 2 });
+    expect(outage.shipments).to.equal(0);
+  });
+
   for (const [when, targetOf] of Object.entries(targets))
     for (const [who, waiterOf] of Object.entries(waiters)) {
       async function afterFailure(refunds: boolean) {

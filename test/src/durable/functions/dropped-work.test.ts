@@ -21,6 +21,10 @@ const MISTAKES: Record<string, Mistake> = {
     const mail = step('mail', () => {});
     if (isFixed) await mail;
   },
+  async 'never awaits the helper with its last step'(isFixed, { step }) {
+    const mails = ['anna'].map(async (name) => await step('mail', () => name));
+    if (isFixed) await Promise.all(mails);
+  },
   async 'repeats a receive that has lost a race'(isFixed, { receive, sleep }) {
     for (let event: unknown; event === undefined;) {
       const losers = new AbortController();

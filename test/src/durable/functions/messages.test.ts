@@ -181,6 +181,36 @@ describe('`receive`', () => {
     expect(await output()).to.deep.equal([{ type: 'go', number: 1 }, undefined, { type: 'go', number: 2 }]);
   });
 
+  it('gets no late event that overtakes its postponed timeout', async () => {
+    const { actor, system, output } = await started(async ({ sleep, receive }) => {
+      const early = receive('early', { type: 'go', timeoutMs: 2000 });
+      await Promise.race([early, sleep('limit', 1000)]);
+      await receive('next', { type: 'next' });
+      await receive('first', { type: 'go' });
+      return (await early) ?? 'expired';
+    });
+    await system.advance(1500);
+    await actor.send({ type: 'go' });
+    await system.advance(60_000);
+    await Promise.all([actor.send({ type: 'next' }), actor.send({ type: 'go' })]);
+    expect(await output()).to.equal('expired');
+  });
+
+  it('gets an event that arrived in time while the actor was paused, although it has lost a race', async () => {
+    const { actor, system, output } = await started(async ({ sleep, receive }) => {
+      const losers = ['x', 'y'].map((type) => receive(type, { type, timeoutMs: 1000 }));
+      await Promise.race([...losers, sleep('limit', 100)]);
+      await sleep('pause', 5000);
+      return Promise.all(losers);
+    });
+    await system.advance(200);
+    await actor.pause();
+    for (const type of ['x', 'y']) await actor.send({ type });
+    await system.advance(2000);
+    await actor.resume();
+    expect(await output()).to.deep.equal([{ type: 'x' }, { type: 'y' }]);
+  });
+
   it('does not keep a cancelled function from ending once it has lost a race', async () => {
     const { actor, system, letters, value } = await started(async ({ sleep, receive }) => {
       await sleep('work', 1e6).catch(() => {});
