@@ -54,6 +54,8 @@ export {
 } from './applications/define-application.ts';
 export { kv } from './applications/key-value-store/application.ts';
 export { type KeyValueStore, openKeyValueStore } from './applications/key-value-store/client.ts';
+export { type LockHolder, lockService } from './applications/locks/application.ts';
+export { type Lock, type LockOptions, type Locks, openLocks } from './applications/locks/client.ts';
 export type { ReadableTypedState, TypedState } from './applications/typed-state.ts';
 export type { Client } from './client/client.ts';
 export type { ClientOptions, ExecuteOptions, QueryOptions } from './client/client-options.ts';
@@ -67,6 +69,7 @@ export type {
   TransactionOutcome,
 } from './client/transactions/transaction.ts';
 export type { TransactionClient } from './client/transactions/transaction-client.ts';
+export type { Watch, WatchEvent, WatchOptions } from './client/watches/watch-events.ts';
 export type { BackupDescription } from './cluster/backup/backup-file.ts';
 export type { RestoredBackup, RestoreOptions } from './cluster/backup/restore-backup.ts';
 export type { Cluster } from './cluster/cluster.ts';

@@ -18,6 +18,7 @@ import type { ReplicatedState } from '../replication/replicated-state.ts';
 import * as snapshots from '../replication/snapshots/replica-snapshots.ts';
 import { installing } from '../replication/snapshots/replica-snapshots.ts';
 import * as rollout from '../replication/versions/replica-rollout.ts';
+import * as feeds from '../replication/watches/replica-feeds.ts';
 import * as writing from '../replication/write-behind.ts';
 import { writeBehind } from '../replication/write-behind.ts';
 import type { Statechart } from '../shared/statechart.ts';
@@ -73,6 +74,7 @@ export const replica: Statechart<
     ...close.actions,
     ...replay.actions,
     ...rollout.actions,
+    ...feeds.actions,
     ...clients.actions,
     ...snapshots.actions,
     ...writing.actions,
@@ -165,6 +167,7 @@ export const replica: Statechart<
                 'admitHeld',
                 'expireForwarded',
                 'expireUnconfirmed',
+                'expireFeeds',
                 'warnOfDeferred',
                 'askVersions',
                 'journalChecksums',
@@ -178,6 +181,8 @@ export const replica: Statechart<
   on: {
     request: { actions: 'submit' },
     follow: { actions: 'follow' },
+    pollFeed: { actions: 'pollFeed' },
+    endFeed: { actions: 'endFeed' },
     persisted: { guard: 'isPieceToken', actions: 'notePieceStored' },
     status: { actions: 'reportCatchingUp' },
     askVersions: { actions: 'reportVersions' },

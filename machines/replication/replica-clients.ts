@@ -27,6 +27,7 @@ import { stampClaims } from './sessions/command.ts';
 import type { KeyStamp } from './sessions/key-claim.ts';
 import type { WaitingQuery, Watcher } from './sessions/queries.ts';
 import { isThrottled, roundBytes } from './throttle.ts';
+import { answerFeeds } from './watches/replica-feeds.ts';
 
 /** Maximum number of clients waiting for replies. Beyond it, the least recently active client is dropped. */
 const CLIENTS_MAX = 65_536;
@@ -163,7 +164,8 @@ export function applyNext(context: ReplicaContext, batch: Batch, anchor?: unknow
 
 /** Answers the queries and watchers that were waiting for a slot to be applied. */
 export function answerWaiting(context: ReplicaContext): Effect[] {
-  return [...answerApplied(context), ...answerWatchers(context)];
+  noteOperations(context);
+  return [...answerApplied(context), ...answerWatchers(context), ...answerFeeds(context)];
 }
 
 /**
@@ -247,17 +249,29 @@ function forward(context: ReplicaContext, request: Request): Effect {
   clients.delete(request.key);
   clients.set(request.key, client);
   if (clients.size > CLIENTS_MAX) for (const key of clients.keys()) if (clients.delete(key)) break;
+  const { known } = context.state;
+  const timed = known.hasAny(chunk, known.timed) ? known.timed : undefined;
   return send<Propose>(addressOf(node, context.leaderRole), {
     type: 'propose',
-    chunk: stampClaims(chunk, () => stampOf(context)),
+    chunk: stampClaims(chunk, (application) => stampOf(context, application), timed),
     client,
   });
 }
 
-function stampOf({ readClock, state, settings }: ReplicaContext): KeyStamp {
+/** Notes when the applications that use time had their last operations, so that this node could continue their time as the leader. */
+function noteOperations({ readClock, state, quietSince }: ReplicaContext): void {
+  for (const application of state.known.timed) {
+    const position = state.version(application);
+    if (position === (quietSince.get(application)?.position ?? 0)) continue;
+    quietSince.set(application, { position, applied: state.applied, readingMs: readClock().readingMs });
+  }
+}
+
+function stampOf({ readClock, state, settings, quietSince }: ReplicaContext, application: string): KeyStamp {
   return {
     ...readClock(),
     applied: state.applied,
+    quietSince: quietSince.get(application),
     keysMs: Math.ceil(settings.idempotencyKeysMs),
     bytesMax: settings.idempotencyBytesMax,
   };

@@ -11,10 +11,11 @@ import type {
 } from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { ClientMessage, Request } from './sessions/client-messages.ts';
-import type { ClockReading } from './sessions/key-claim.ts';
+import type { ClockReading, Moment } from './sessions/key-claim.ts';
 import type { WaitingQuery, Watcher } from './sessions/queries.ts';
 import type { ReplicaSettings } from './settings.ts';
 import type { NodeVersions, RolloutMembers } from './versions/rollout-rules.ts';
+import type { EndFeed, PollFeed } from './watches/messages.ts';
 
 /** The size of a log, in slots and in bytes. */
 export interface LogSize {
@@ -57,6 +58,8 @@ export interface ReplicaContext {
   readonly state: ReplicatedState;
   /** Reads the clock by which idempotency keys age while this node is the leader. */
   readonly readClock: () => ClockReading;
+  /** For each application that uses time: the position of its last operation, and a moment soon after that was applied. */
+  readonly quietSince: Map<string, Moment & { readonly position: number }>;
   /** The store is written immediately when the unwritten part of the log exceeds this size. */
   readonly unwrittenMax: LogSize;
   /** The role, on each node, that orders commands and confirms reads. */
@@ -137,6 +140,7 @@ export function newReplicaContext(
     members: () => ({ all: [input.node], voters: [input.node] }),
     ...input,
     leader: undefined,
+    quietSince: new Map(),
     clients: new Map(),
     held: new Map(),
     heldBytes: 0,
@@ -170,7 +174,7 @@ export type ReplicaEvent =
   | Received<
       ClientMessage | Close | Leadership | ReadConfirmed | SnapshotOffer | SnapshotPiece | PersistedEvent
     >
-  | Received<AskVersions | VersionsReport>
+  | Received<AskVersions | VersionsReport | PollFeed | EndFeed>
   | DoneEvent;
 
 /**

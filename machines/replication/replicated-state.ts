@@ -37,6 +37,7 @@ import {
 } from './state-records.ts';
 import type { ApplicationVersions } from './versions/application-versions.ts';
 import { ReplayCheck } from './versions/replay-check.ts';
+import type { ChangeFeeds } from './watches/change-feeds.ts';
 
 /** Maximum number of store transactions being written concurrently. */
 export const TRANSACTIONS_MAX = 256;
@@ -216,6 +217,11 @@ export class ReplicatedState {
   /** @throws UnknownApplicationError, or any error that the application throws. */
   query(application: string, query: unknown): unknown {
     return this.#applications.query(application, query);
+  }
+
+  /** The writes that clients watch. */
+  get feeds(): ChangeFeeds {
+    return this.#applications.feeds;
   }
 
   /** The applications that this replica has. */

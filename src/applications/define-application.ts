@@ -2,6 +2,7 @@ import { SynodError } from '../../actors/support/errors.ts';
 import {
   callback,
   checkOptions,
+  flag,
   object,
   optionsOf,
   recordOf,
@@ -22,6 +23,8 @@ export interface ApplicationDefinition<Operations, Queries> {
   readonly version: string;
   /** The complete application of the version before this one, for a rolling deploy. */
   readonly previous?: Application<never, unknown, never> | undefined;
+  /** Lets the operations read `state.elapsedMs`. */
+  readonly usesTime?: boolean;
   /** One function for each `type` of operation. Each must be synchronous and deterministic. */
   readonly operations: Operations;
   /** One function for each `type` of query. Each must be synchronous and free of side effects. */
@@ -54,6 +57,7 @@ const DEFINITION = required(
     module: required(text),
     version: required(text),
     previous: object,
+    usesTime: flag,
     operations: required(recordOf(required(callback))),
     queries: recordOf(required(callback)),
     check: callback,

@@ -3,6 +3,7 @@ import {
   abortSignal,
   anything,
   countMax,
+  flag,
   having,
   milliseconds,
   oneOf,
@@ -12,6 +13,7 @@ import {
   required,
   whole,
 } from '../../actors/support/options.ts';
+import type { WatchOptions } from './watches/watch-events.ts';
 
 /** Options for `cluster.client()`. */
 export interface ClientOptions {
@@ -72,6 +74,8 @@ export const ABORTABLE_WAIT_OPTIONS = optionsOf<Pick<QueryOptions, 'timeoutMs' |
   ...WAIT_RULES,
   signal: abortSignal,
 });
+
+export const WATCH_OPTIONS = optionsOf<WatchOptions>({ exact: flag, signal: abortSignal });
 
 const IDEMPOTENCY_KEY_BYTES_MAX = 512;
 

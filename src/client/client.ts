@@ -1,7 +1,15 @@
+import type { Cancel, Clock, Random } from '../../actors/core/world.ts';
+import { isWellFormedString } from '../../actors/encoding/plain-data.ts';
+import { RECORD_KEY_BYTES_MAX } from '../../actors/storage/cache/record-memory.ts';
 import { checkOption, checkOptions, required, whole } from '../../actors/support/options.ts';
 import type { Application } from '../../machines/replication/application/application.ts';
 import type { Follow, Followed, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
 import type { Version } from '../../machines/replication/versions/application-versions.ts';
+import {
+  ENTRIES,
+  type EntriesQuery,
+  type EntryPage,
+} from '../../machines/replication/watches/entry-pages.ts';
 import { TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
 import { BaseClient, type BaseClientDependencies } from './base-client.ts';
@@ -14,6 +22,7 @@ import {
   QUERY_OPTIONS,
   type QueryOptions,
   WAIT_OPTIONS,
+  WATCH_OPTIONS,
 } from './client-options.ts';
 import type { Gateway } from './gateway.ts';
 import type { Accepted, CallOf, ResultOf } from './named-calls.ts';
@@ -22,12 +31,22 @@ import { errorIn, Queries } from './queries.ts';
 import { Requests } from './requests.ts';
 import { Session } from './session.ts';
 import { VERSION_IN_FORCE, waitForVersion } from './wait-for-version.ts';
+import { endable, type Watch, type WatchOptions } from './watches/watch-events.ts';
+import { Watches } from './watches/watches.ts';
 
 const NO_OPTIONS: ExecuteOptions & QueryOptions = {};
 
 /** Callbacks from a client to its cluster. */
 export interface ClientDependencies extends BaseClientDependencies {
   readonly unanswered: Unanswered;
+}
+
+/** See {@link Client.servicesOf}. */
+export interface ClientServices {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Adds a function that `close` waits for while the client still works. It must not reject. */
+  beforeClose(hook: () => Promise<void>): Cancel;
 }
 
 /** A query response that reflects the first `version` operations of the application. */
@@ -48,6 +67,10 @@ interface Queried<Query, Answer>
 }
 
 const COUNT = required(whole(0));
+const WATCHED_KEY = required({
+  expected: `a string of up to ${RECORD_KEY_BYTES_MAX} bytes in UTF-8`,
+  accepts: (key) => isWellFormedString(key) && Buffer.byteLength(key) <= RECORD_KEY_BYTES_MAX,
+});
 const APPLICATION = required({
   expected: 'an application that the cluster runs, such as `kv`',
   accepts: (value) => typeof (value as { readonly name?: unknown } | null)?.name === 'string',
@@ -72,6 +95,9 @@ export class Client extends BaseClient {
   #lastOperation: CallKind | undefined;
   #lastQuery: CallKind | undefined;
   readonly #queries: Queries;
+  readonly #watches: Watches;
+  readonly #closeHooks = new Set<() => Promise<void>>();
+  #closing: Promise<unknown> | undefined;
   /** Requests addressed to a specific node. */
   readonly #requests: Requests<Followed | ReplicaStatus>;
   /** Links to replicated programs, each with the callback to run when it closes. */
@@ -89,6 +115,18 @@ export class Client extends BaseClient {
     return link;
   }
 
+  /** Returns what the client of a built-in application needs to run in the simulator too, and to close with the client. */
+  static servicesOf(client: Client): ClientServices {
+    return {
+      clock: client.#gateway.steadyClock,
+      random: client.#gateway.random,
+      beforeClose(hook) {
+        client.#closeHooks.add(hook);
+        return () => void client.#closeHooks.delete(hook);
+      },
+    };
+  }
+
   /** Use `cluster.client()`. */
   constructor(name: string, gateway: Gateway, options: ClientOptions & ClientDependencies) {
     super(name, gateway, options);
@@ -97,7 +135,8 @@ export class Client extends BaseClient {
     this.#session = new Session(name, gateway, this.inFlightMax, unanswered);
     this.#queries = new Queries(name, gateway, unanswered);
     this.#requests = new Requests(gateway, name);
-    gateway.join(name, this.#session, this.#queries, this.#requests);
+    this.#watches = new Watches(name, gateway);
+    gateway.join(name, this.#session, this.#queries, this.#requests, this.#watches);
   }
 
   /** The number of operations that have not received a response. */
@@ -256,6 +295,32 @@ export class Client extends BaseClient {
   }
 
   /**
+   * Yields the entries of an application's state whose keys start with `prefix`, and then every change to them, in order. The
+   * watch continues across failovers, and has no timeout. If it cannot deliver some changes, it yields the entries again.
+   *
+   * @throws GivenUpError from the iterator, if `options.signal` is aborted.
+   * @throws ClosedError from the iterator, if the client closes.
+   * @example
+   * for await (const event of client.watch<number>(counters, 'visits/')) console.log(event);
+   */
+  watch<Value = unknown>(
+    application: Pick<Application, 'name'>,
+    prefix: string,
+    options?: WatchOptions,
+  ): Watch<Value> {
+    checkOption(APPLICATION, application, 'application');
+    checkOption(WATCHED_KEY, prefix, 'prefix');
+    checkOptions(WATCH_OPTIONS, options);
+    const range = { application: application.name, key: prefix, isPrefix: options?.exact !== true };
+    const pages = { name: application.name + ENTRIES } as Queried<EntriesQuery, EntryPage>;
+    return endable((signal) => {
+      this.assertOpen('a watch');
+      const limits = { signal, timeoutMs: Number.POSITIVE_INFINITY };
+      return this.#watches.watch(range, (query) => this.query(pages, query, limits), signal) as Watch<Value>;
+    }, options?.signal);
+  }
+
+  /**
    * Long-polls one node: runs the query there as soon as the application has applied more than `newerThan`
    * operations. To keep following the application, call again with the returned `version`.
    *
@@ -340,7 +405,26 @@ export class Client extends BaseClient {
     return this.#session.idle();
   }
 
+  /**
+   * Releases the client's locks, and closes the client. Pending calls fail with `ClosedError`; operations already sent may
+   * still apply.
+   */
+  override async close(): Promise<void> {
+    if (this.#closeHooks.size > 0) this.#closing ??= this.#runCloseHooks();
+    if (this.#closing !== undefined) await this.#closing;
+    return super.close();
+  }
+
+  #runCloseHooks(): Promise<unknown> {
+    const hooks = [...this.#closeHooks];
+    this.#closeHooks.clear();
+    return Promise.all(hooks.map((hook) => hook()));
+  }
+
   protected endCalls(): void {
+    // These were added while the client was waiting for the others.
+    void this.#runCloseHooks();
+    this.#watches.close();
     for (const [link, closed] of this.#links) {
       closed();
       link.close();

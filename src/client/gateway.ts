@@ -1,7 +1,7 @@
 import type { Envelope, Message } from '../../actors/core/address.ts';
 import { type Address, addressOf } from '../../actors/core/address.ts';
 import { CLIENTS, type Host } from '../../actors/core/host.ts';
-import type { Cancel, Random } from '../../actors/core/world.ts';
+import type { Cancel, Clock, Random } from '../../actors/core/world.ts';
 import type { SynodError } from '../../actors/support/errors.ts';
 import { AttentiveClock } from './attentive-clock.ts';
 import { Outages, type WatchedHost } from './outages.ts';
@@ -53,6 +53,8 @@ const SILENT_MS = 250;
 export class Gateway {
   /** The clock for all timeouts and retries. */
   readonly clock: AttentiveClock;
+  /** Unlike `clock`, it keeps running while the event loop is blocked. */
+  readonly steadyClock: Clock;
   readonly random: Random;
   /** Supplies the cause when a call gets no response. */
   readonly outages: Outages;
@@ -86,6 +88,7 @@ export class Gateway {
     this.#clientRole = clientRole;
     this.#target = host.nodes[0]!;
     this.clock = new AttentiveClock(host.clock);
+    this.steadyClock = host.clock;
     this.random = host.random;
     this.outages = outages ?? new Outages(host, (node) => this.isUp(node));
   }

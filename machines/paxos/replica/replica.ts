@@ -15,6 +15,7 @@ import { majorityOf } from '../../replication/sessions/batch.ts';
 import * as snapshots from '../../replication/snapshots/replica-snapshots.ts';
 import { installing } from '../../replication/snapshots/replica-snapshots.ts';
 import * as rollout from '../../replication/versions/replica-rollout.ts';
+import * as feeds from '../../replication/watches/replica-feeds.ts';
 import * as writing from '../../replication/write-behind.ts';
 import { writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
@@ -66,6 +67,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     ...close.actions,
     ...replay.actions,
     ...rollout.actions,
+    ...feeds.actions,
     ...clients.actions,
     ...writing.actions,
     // Must follow `writing.actions`, because it overrides two of them.
@@ -193,6 +195,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
                 'admitHeld',
                 'expireForwarded',
                 'expireUnconfirmed',
+                'expireFeeds',
                 'warnOfDeferred',
                 'askVersions',
                 'journalChecksums',
@@ -206,6 +209,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
   on: {
     request: { actions: 'submit' },
     follow: { actions: 'follow' },
+    pollFeed: { actions: 'pollFeed' },
+    endFeed: { actions: 'endFeed' },
     persisted: { guard: 'isPieceToken', actions: 'notePieceStored' },
     status: { actions: 'reportCatchingUp' },
     askVersions: { actions: 'reportVersions' },

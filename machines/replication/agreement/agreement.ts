@@ -106,6 +106,11 @@ export class Agreement {
     return this.#verdicts.size === 0 && this.#suspected.size === 0;
   }
 
+  /** Whether the replica is waiting for the votes on a difference. */
+  get isUndecided(): boolean {
+    return this.#suspected.size > 0;
+  }
+
   /** Whether the replica knows of no difference at all. */
   get isUnanimous(): boolean {
     return this.servesAll && this.#peers.differences().next().done === true;

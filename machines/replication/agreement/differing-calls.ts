@@ -11,6 +11,7 @@ import {
 } from '../sessions/command.ts';
 import { answerIfNewer, answersTo, type WaitingQuery, type Watcher } from '../sessions/queries.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
+import { queriedApplication } from '../watches/entry-pages.ts';
 
 // What a replica does with the calls of an application whose data differs between replicas; see `agreement.ts`.
 
@@ -67,8 +68,10 @@ export function screenedAnswersTo(query: WaitingQuery, replica: Replica): Answer
   if (agreement.servesAll) return answersTo(query, state);
   const { queries } = query;
   const names = 'packed' in queries ? [queries.application] : [...new Set(queries.map(([name]) => name))];
-  const errors = new Map(names.map((name) => [name, agreement.errorOf(node, name) ?? whyRetired(replica)]));
-  const waiting = names.filter((name) => agreement.handlingOf(name) === 'wait');
+  const errors = new Map(
+    names.map((name) => [name, agreement.errorOf(node, queriedApplication(name)) ?? whyRetired(replica)]),
+  );
+  const waiting = names.filter((name) => agreement.handlingOf(queriedApplication(name)) === 'wait');
   if (waiting.some((name) => errors.get(name) === undefined)) return [];
   const answers = answersTo(query, {
     directAccess: (name) => (errors.get(name) === undefined ? state.directAccess(name) : undefined),
@@ -93,6 +96,14 @@ export function screenedUpdateOf(watcher: Watcher, replica: Replica): Followed |
     return { type: 'followed', id, answer: [undefined, error.code, error.message], version };
   if (agreement.handlingOf(application) === 'wait' || whyRetired(replica) !== undefined) return undefined;
   return answerIfNewer(watcher, state);
+}
+
+/** Returns the applications whose queries the replica rejects. */
+export function unservedBy(replica: Replica): readonly string[] {
+  const { agreement, known } = replica.state;
+  if (agreement.servesAll) return [];
+  if (whyRetired(replica) !== undefined) return known.names;
+  return known.names.filter((name) => agreement.errorOf(replica.node, name) !== undefined);
 }
 
 /** Returns the part of a replica's status that describes differences. */

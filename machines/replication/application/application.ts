@@ -29,6 +29,11 @@ export interface ApplicationState extends ReadableState {
    */
   readonly position: number;
   /**
+   * The time of this operation in milliseconds, from an arbitrary origin. It is the same on every node, never falls, and never
+   * runs faster than the leader's monotonic clock. Reading it throws unless the application has `usesTime`.
+   */
+  readonly elapsedMs: number;
+  /**
    * Sets the value of a key, or deletes the key if the value is undefined. Throws if the value is not plain data
    * or exceeds 16 MiB. The write is discarded if `apply` throws.
    */
@@ -79,6 +84,8 @@ export interface Application<Operation = unknown, Result = unknown, Query = unkn
    * has the new version, and then all switch at the same log position.
    */
   readonly previous?: Application | undefined;
+  /** Makes the leader add its time to each operation, for `state.elapsedMs`. */
+  readonly usesTime?: boolean;
   /**
    * Validates an operation on the client, before it is replicated.
    * @throws SynodError if the operation is invalid.

@@ -11,8 +11,10 @@ import type { ScannedChunk } from '../sessions/command.ts';
 import type { KeyClaim } from '../sessions/key-claim.ts';
 import { DISCARDED } from '../sessions/session-table.ts';
 import type { DeferredRange, StateHeader } from '../state-records.ts';
-import { ApplicationVersions, type Version } from '../versions/application-versions.ts';
+import { ApplicationVersions, lineageOf, type Version } from '../versions/application-versions.ts';
 import { VersionMissingError } from '../versions/errors.ts';
+import { ChangeFeeds, type WatchedKeys } from '../watches/change-feeds.ts';
+import { ENTRIES, type EntriesQuery, pageOf, queriedApplication } from '../watches/entry-pages.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
 import { isBuiltIn } from './built-in.ts';
@@ -30,6 +32,7 @@ interface LoadedApplication {
   readonly store: ApplicationStore;
   readonly digest: ChangeDigest;
   readonly direct: DirectAccess | undefined;
+  readonly watched: WatchedKeys;
   /**
    * The number of operations that the application has applied, without those that threw. `state.position` derives from
    * it, so a change of what counts would make a node that replays an operation differ from one that has saved it.
@@ -45,6 +48,7 @@ export class Applications {
   readonly digests: ReplicaDigests;
   readonly known: KnownApplications;
   readonly code: ApplicationVersions;
+  readonly feeds = new ChangeFeeds();
   #deferred: DeferredOperations;
   #keys: IdempotencyKeys;
   /** The slot up to which the deferred operations of an application are discarded. */
@@ -73,6 +77,9 @@ export class Applications {
     this.known = new KnownApplications(
       applications.map(({ name }) => name),
       applications.filter((application) => !isBuiltIn(application)).map(({ name }) => name),
+      applications
+        .filter((application) => lineageOf(application).some(({ usesTime }) => usesTime))
+        .map(({ name }) => name),
     );
     this.#deferred = new DeferredOperations(journal, 0);
     this.#keys = new IdempotencyKeys(journal, 0);
@@ -131,6 +138,8 @@ export class Applications {
 
   /** Switches to the generation of records that the header refers to. */
   load({ generation, versions, applied, digests, deferred, inForce }: StateHeader): void {
+    // The feeds lack the writes that a snapshot has brought.
+    for (const feed of this.feeds.all) this.feeds.drop(feed);
     this.code.load(inForce);
     this.digests.start(applied, digests);
     const known = new Map(versions);
@@ -139,8 +148,9 @@ export class Applications {
       const store = new ApplicationStore(this.#journal, generation, name);
       const version = known.get(name) ?? 0;
       const digest = this.digests.of(name);
-      const direct = DirectAccess.of(application, store.records, digest);
-      this.#running.set(name, { application, store, digest, direct, version });
+      const watched = this.feeds.keysOf(name);
+      const direct = DirectAccess.of(application, store.records, digest, watched);
+      this.#running.set(name, { application, store, digest, direct, watched, version });
     }
     this.#useVersionsInForce();
     this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
@@ -164,7 +174,9 @@ export class Applications {
   /** @throws UnknownApplicationError, or any error that the application throws. */
   query(application: string, query: unknown): unknown {
     if (application === IN_FORCE) return this.code.inForce(this.#require(String(query)).application.name);
-    const known = this.#require(application);
+    const known = this.#require(queriedApplication(application));
+    if (application.endsWith(ENTRIES))
+      return pageOf(known.store.reader, known.version, query as EntriesQuery);
     return known.application.query(detachBinaries(query), known.store.reader);
   }
 
@@ -180,13 +192,29 @@ export class Applications {
     const running = this.#running.get(name);
     if (running === undefined) return this.#defer(slot, isLegacy, name, operation, claim);
     if (claim !== undefined) return this.#applyOnce(slot, isLegacy, name, operation, claim);
-    const { application, store, digest } = running;
+    return this.#run(running, isLegacy, operation, undefined);
+  }
+
+  #run(
+    running: LoadedApplication,
+    isLegacy: boolean,
+    operation: unknown,
+    elapsedMs: number | undefined,
+  ): unknown {
+    const { application, store, digest, watched } = running;
     let result: unknown;
     try {
-      result = store.operations.run(application, detachBinaries(operation), digest, running.version + 1);
+      result = store.operations.run(
+        application,
+        detachBinaries(operation),
+        digest,
+        running.version + 1,
+        watched,
+        elapsedMs,
+      );
       running.version += 1;
     } catch (error) {
-      result = failureOf(name, error, 'SYNOD_OPERATION_FAILED');
+      result = failureOf(application.name, error, 'SYNOD_OPERATION_FAILED');
     }
     // Rethrow a journal read error even if the application caught it.
     if (store.failure !== undefined) throw store.failure.error;
@@ -289,7 +317,7 @@ export class Applications {
   #use(application: Application): void {
     const running = this.#running.get(application.name)!;
     if (running.application === application) return;
-    const direct = DirectAccess.of(application, running.store.records, running.digest);
+    const direct = DirectAccess.of(application, running.store.records, running.digest, running.watched);
     this.#running.set(application.name, { ...running, application, direct });
   }
 
@@ -300,7 +328,10 @@ export class Applications {
 
   /** A method of its own, because a closure in {@link apply} would cost every operation an allocation. */
   #applyOnce(slot: number, isLegacy: boolean, name: string, operation: unknown, claim: KeyClaim): unknown {
-    return this.#keys.applyOnce(name, slot, claim, () => this.apply(slot, isLegacy, name, operation));
+    const running = this.#running.get(name)!;
+    return this.#keys.applyOnce(name, slot, claim, (nowMs) =>
+      this.#run(running, isLegacy, operation, running.application.usesTime ? nowMs : undefined),
+    );
   }
 
   #defer(

@@ -17,6 +17,7 @@ import {
 import type { RecordStore } from '../../../actors/storage/cache/record-store.ts';
 import type { ChangeDigest } from '../agreement/change-digest.ts';
 import type { ScannedChunk } from '../sessions/command.ts';
+import type { WatchedKeys } from '../watches/change-feeds.ts';
 import type { Application } from './application.ts';
 
 /**
@@ -55,12 +56,13 @@ const answers = new Span(Buffer.allocUnsafeSlow(512 * 1024));
 /**
  * A fast path that executes {@link DirectForms} by copying bytes between a message and the store, which is
  * much faster than decoding and re-encoding them. Records, digests and answers are identical to those that
- * the application would produce. Unusual input, including non-ASCII strings, falls back to the application.
+ * the application would produce. Unusual input, including non-ASCII strings and watched keys, falls back to the application.
  */
 export class DirectAccess {
   readonly #forms: DirectForms;
   readonly #records: RecordStore;
   readonly #digest: ChangeDigest;
+  readonly #watched: WatchedKeys | undefined;
   readonly #key = new Span();
   readonly #value = new Span();
   /** The keys that were read ahead. */
@@ -73,14 +75,21 @@ export class DirectAccess {
     { apply, query }: Functions,
     records: RecordStore,
     digest: ChangeDigest,
+    watched?: WatchedKeys,
   ): DirectAccess | undefined {
     const forms = declared.get(apply);
     return forms !== undefined && declared.get(query) === forms
-      ? new DirectAccess(forms, records, digest)
+      ? new DirectAccess(forms, records, digest, watched)
       : undefined;
   }
 
-  private constructor(forms: DirectForms, records: RecordStore, digest: ChangeDigest) {
+  private constructor(
+    forms: DirectForms,
+    records: RecordStore,
+    digest: ChangeDigest,
+    watched: WatchedKeys | undefined,
+  ) {
+    this.#watched = watched;
     this.#forms = forms;
     this.#records = records;
     this.#digest = digest;
@@ -106,6 +115,7 @@ export class DirectAccess {
 
   #put(reader: PackedReader, ahead: number): boolean {
     const key = this.#keyAt(reader, ahead);
+    if (this.#watched?.isEmpty === false && this.#watched.mayMatch(key)) return false;
     reader.position = key.end;
     const header = reader.position;
     const textBytes = reader.stringLength();

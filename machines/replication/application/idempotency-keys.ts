@@ -2,7 +2,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import { OPERATION_BYTES_MAX, packedBytesOver } from '../../shared/limits.ts';
 import { FailedOperation, type ListedResults, listResults, unlistResults } from '../../shared/refusal.ts';
-import type { KeyClaim, KeyStamp } from '../sessions/key-claim.ts';
+import { type KeyClaim, type KeyStamp, NO_KEY } from '../sessions/key-claim.ts';
 import { KEYS } from '../state-records.ts';
 import { ApplicationStore } from './application-store.ts';
 import { advance, type LogTime, START_OF_TIME } from './log-time.ts';
@@ -61,8 +61,11 @@ export class IdempotencyKeys {
     return this.#store;
   }
 
-  /** Calls `apply` and keeps its result if the key is new and there is room for it. Returns the result for the caller. */
-  applyOnce(application: string, slot: number, claim: KeyClaim, apply: () => unknown): unknown {
+  /**
+   * Calls `apply` and keeps its result if the key is new and there is room for it. Returns the result for the caller.
+   * @param apply Receives the application's time. An operation that only needs that time has `NO_KEY`.
+   */
+  applyOnce(application: string, slot: number, claim: KeyClaim, apply: (nowMs: number) => unknown): unknown {
     const { stamp } = claim;
     if (stamp === undefined) return unstamped();
     const ledger = (this.#records.get(ledgerKey(application)) as Ledger | undefined) ?? emptyLedger();
@@ -70,12 +73,14 @@ export class IdempotencyKeys {
     this.#deleteExpired(application, ledger, stamp);
     let result: unknown;
     const record = this.#records.get(resultKey(application, claim.key)) as KeyRecord | undefined;
-    if (record !== undefined) {
+    if (claim.key === NO_KEY.key) {
+      result = apply(ledger.time.nowMs);
+    } else if (record !== undefined) {
       result = record[0] === claim.digest ? decodeResult(record[1]) : conflict(application);
     } else if (ledger.bytes >= stamp.bytesMax) {
       result = noRoom(application, stamp);
     } else {
-      result = apply();
+      result = apply(ledger.time.nowMs);
       if (usesKey(result)) this.#keep(application, ledger, claim, stamp, result);
     }
     this.#records.put(ledgerKey(application), ledger);

@@ -30,19 +30,22 @@ export const IN_FORCE = ':inForce';
 
 /** The names of the applications that a node has. Finds the operations for other applications in encoded chunks. */
 export class KnownApplications {
-  readonly #names: readonly string[];
+  readonly names: readonly string[];
   readonly #packedNames: readonly Uint8Array[];
   /** The applications that are not built in, and whose `apply` a deploy may therefore change. */
   readonly deployed: readonly string[];
+  /** The applications with `usesTime` in one of their versions. */
+  readonly timed: readonly string[];
 
-  constructor(names: readonly string[], deployed: readonly string[] = []) {
+  constructor(names: readonly string[], deployed: readonly string[] = [], timed: readonly string[] = []) {
+    this.timed = timed;
     this.deployed = deployed;
-    this.#names = names;
+    this.names = names;
     this.#packedNames = names.map((name) => pack(name));
   }
 
   has(application: string): boolean {
-    return this.#names.includes(application);
+    return this.names.includes(application);
   }
 
   /** Returns the chunk with each operation for another application replaced by one that all replicas reject. */
@@ -62,7 +65,7 @@ export class KnownApplications {
   /** Returns whether the chunk has an operation for one of these known applications. */
   hasAny(bytes: Uint8Array, names: readonly string[]): boolean {
     if (names.length === 0) return false;
-    const only = this.#names[this.#packedNames.findIndex((name) => isOnlyFor(bytes, name))];
+    const only = this.names[this.#packedNames.findIndex((name) => isOnlyFor(bytes, name))];
     if (only !== undefined) return names.includes(only);
     return decodeIfOperations(bytes)?.operations.some(([name]) => names.includes(name)) ?? false;
   }

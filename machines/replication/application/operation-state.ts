@@ -7,6 +7,7 @@ import { checkedWrite, startOfScan } from '../../../actors/storage/cache/record-
 import { SortedRecord, SortedRecords } from '../../../actors/storage/sorted-records.ts';
 import { isInstanceOf, notAsync, tooLargeResult } from '../../shared/refusal.ts';
 import type { ChangeDigest } from '../agreement/change-digest.ts';
+import type { WatchedKeys } from '../watches/change-feeds.ts';
 import type { Application, ApplicationState, ReadableState } from './application.ts';
 
 /** Maximum total size of the encoded values that one operation may write. */
@@ -45,6 +46,7 @@ export class OperationState implements ApplicationState {
   #writtenBytes = 0;
   #isRunning = false;
   #position = 0;
+  #elapsedMs: number | undefined;
 
   constructor(store: Store) {
     this.#store = store;
@@ -52,7 +54,7 @@ export class OperationState implements ApplicationState {
 
   /**
    * Applies an operation, writes its changes to the store, and returns a copy of its result. The changes are
-   * also added to `digest`.
+   * also added to `digest`, and reported to `watched`.
    * @throws the operation's error, or TypeError if the result is not plain data. Nothing is written in either
    * case.
    */
@@ -61,7 +63,10 @@ export class OperationState implements ApplicationState {
     operation: unknown,
     digest?: ChangeDigest,
     position: number = 1,
+    watched?: WatchedKeys,
+    elapsedMs?: number,
   ): unknown {
+    this.#elapsedMs = elapsedMs;
     this.#position = position;
     this.#isRunning = true;
     try {
@@ -70,6 +75,7 @@ export class OperationState implements ApplicationState {
         const key = this.#keys[index]!;
         const value = this.#values[index]!;
         digest?.noteWrite(key, value);
+        if (watched?.isEmpty === false) watched.noteWrite(key, value, position);
         this.#store.write(key, value, this.#sizes[index]!);
       }
       return result;
@@ -82,6 +88,13 @@ export class OperationState implements ApplicationState {
   get position(): number {
     this.#checkRunning();
     return this.#position;
+  }
+
+  get elapsedMs(): number {
+    this.#checkRunning();
+    if (this.#elapsedMs === undefined)
+      throw new Error('`state.elapsedMs` needs `usesTime: true` in the application');
+    return this.#elapsedMs;
   }
 
   get(key: string): unknown {

@@ -3,7 +3,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { PackedReader } from '../../../actors/encoding/packed-reader.ts';
 import { isIntegerAtLeast } from '../../shared/integers.ts';
 import { BadChunkError } from '../errors.ts';
-import { decodeClaim, encodeClaim, type KeyClaim, type KeyStamp } from './key-claim.ts';
+import { decodeClaim, encodeClaim, type KeyClaim, type KeyStamp, NO_KEY } from './key-claim.ts';
 
 /** An operation together with the name of its application, and its idempotency key if it has one. */
 export type NamedOperation = readonly [application: string, operation: unknown, claim?: KeyClaim];
@@ -150,15 +150,23 @@ export function encodeOperations(
   return pack([...fields, claims]);
 }
 
-/** Returns the chunk with a stamp on each of its claims. Takes constant time if it has none. */
-export function stampClaims(bytes: Uint8Array, newStamp: () => KeyStamp): Uint8Array {
-  if (bytes[0] !== EIGHT_ITEMS) return bytes;
+/**
+ * Returns the chunk with a stamp on each of its claims. Takes constant time if it has none, and `timed` is empty.
+ * @param timed The applications whose operations get a stamp even without a key.
+ */
+export function stampClaims(
+  bytes: Uint8Array,
+  newStamp: (application: string) => KeyStamp,
+  timed: readonly string[] = [],
+): Uint8Array {
+  if (bytes[0] !== EIGHT_ITEMS && timed.length === 0) return bytes;
   const chunk = decodeIfOperations(bytes);
   if (chunk === undefined) return bytes;
-  const stamp = newStamp();
+  const stamps = new Map<string, KeyStamp>();
   const operations = chunk.operations.map((named): NamedOperation => {
-    const [application, operation, claim] = named;
-    return claim === undefined ? named : [application, operation, { ...claim, stamp }];
+    const [application, operation, claim = timed.includes(application) ? NO_KEY : undefined] = named;
+    if (claim === undefined) return named;
+    return [application, operation, { ...claim, stamp: stamps.getOrInsertComputed(application, newStamp) }];
   });
   return encodeChunk({ ...chunk, operations });
 }

@@ -22,15 +22,26 @@ export interface ClockReading {
   readonly readingMs: number;
 }
 
+/** A reading of a node's clock, and the last slot that the node had applied then. */
+export interface Moment {
+  readonly readingMs: number;
+  readonly applied: number;
+}
+
 /** What the leader knew when it received an operation. */
 export interface KeyStamp extends ClockReading {
   /** The last slot that the leader had applied. */
   readonly applied: number;
+  /** An earlier moment, soon after the leader had applied the application's last operation. Only for `usesTime`. */
+  readonly quietSince?: Moment | undefined;
   /** The leader's setting `idempotencyKeysMs`. */
   readonly keysMs: number;
   /** The leader's setting `idempotencyBytesMax`. */
   readonly bytesMax: number;
 }
+
+/** The leader adds this claim to an operation that has no key, but needs a stamp for its time. */
+export const NO_KEY: KeyClaim = { key: '', digest: '' };
 
 /** 162 bits in Base64. */
 const HASH_LENGTH = 27;
@@ -51,23 +62,26 @@ export function clockReader({ node, clock, unpausedMs, random }: ProgramContext)
 
 export function encodeClaim({ key, digest, stamp }: KeyClaim): unknown[] {
   if (stamp === undefined) return [key, digest];
-  return [key, digest, stamp.clock, stamp.readingMs, stamp.applied, stamp.keysMs, stamp.bytesMax];
+  const quiet = stamp.quietSince === undefined ? [] : [stamp.quietSince.readingMs, stamp.quietSince.applied];
+  return [key, digest, stamp.clock, stamp.readingMs, stamp.applied, stamp.keysMs, stamp.bytesMax, ...quiet];
 }
 
 /** Reverses {@link encodeClaim}. Returns undefined if the value is invalid. */
 export function decodeClaim(encoded: unknown): KeyClaim | undefined {
   if (!Array.isArray(encoded)) return undefined;
-  const [key, digest, clock, readingMs, applied, keysMs, bytesMax]: unknown[] = encoded;
+  const [key, digest, clock, readingMs, applied, keysMs, bytesMax, quietMs, quietSlot]: unknown[] = encoded;
   if (!isHash(key) || !isHash(digest)) return undefined;
   if (encoded.length === 2) return { key, digest };
   if (typeof clock !== 'string' || !isNonNegativeInteger(readingMs)) return undefined;
   if (!isNonNegativeInteger(applied) || !isNonNegativeInteger(keysMs)) return undefined;
   if (typeof bytesMax !== 'number') return undefined;
-  return { key, digest, stamp: { clock, readingMs, applied, keysMs, bytesMax } };
+  const stamp = { clock, readingMs, applied, keysMs, bytesMax };
+  if (!isNonNegativeInteger(quietMs) || !isNonNegativeInteger(quietSlot)) return { key, digest, stamp };
+  return { key, digest, stamp: { ...stamp, quietSince: { readingMs: quietMs, applied: quietSlot } } };
 }
 
 function isHash(value: unknown): value is string {
-  return typeof value === 'string' && value.length === HASH_LENGTH;
+  return typeof value === 'string' && (value.length === HASH_LENGTH || value === NO_KEY.key);
 }
 
 function hashOf(value: unknown): string {

@@ -3,6 +3,7 @@ import { CONVERT } from '../../client/call-group.ts';
 import { Client } from '../../client/client.ts';
 import type { ExecuteOptions, QueryOptions } from '../../client/client-options.ts';
 import { CLIENT, QUERY_RULES } from '../../client/client-options.ts';
+import type { Watch, WatchOptions } from '../../client/watches/watch-events.ts';
 import { ClosedError } from '../../errors.ts';
 import { type KvOperation, type KvPage, type KvValue, kv, kvOperation, kvQuery } from './application.ts';
 
@@ -44,6 +45,11 @@ export interface KeyValueStore {
    * are read in pages of up to 1,000, so a scan that spans several pages may see concurrent writes.
    */
   scan(prefix?: string, options?: ScanOptions): AsyncIterableIterator<[string, KvValue]>;
+  /**
+   * Yields the entries whose keys start with `prefix`, and then every change to them, in order. With `options.exact`, it
+   * watches one key. See {@link Client.watch}.
+   */
+  watch(prefix?: string, options?: WatchOptions): Watch<KvValue>;
 }
 
 /** Options for {@link KeyValueStore.scan}. */
@@ -83,6 +89,7 @@ export function openKeyValueStore(client: Client): KeyValueStore {
     delete: (key, options) => client.execute(kv, kvOperation.delete(key), options),
     compareAndSet: (key, expected, value, options) =>
       client.execute(kv, kvOperation.compareAndSet(key, expected ?? null, value), options),
+    watch: (prefix = '', options) => client.watch(kv, prefix, options),
     async *scan(prefix = '', scanOptions = {}) {
       checkOptions(SCAN_OPTIONS, scanOptions);
       const { limit = Number.POSITIVE_INFINITY, ...options } = scanOptions;

@@ -12,6 +12,8 @@ export const LOG_ROUTINE: readonly string[] = [
   'leaderStatus',
   'follow',
   'followed',
+  'pollFeed',
+  'feedEntries',
   'programPing',
   'programPong',
 ];

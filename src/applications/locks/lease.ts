@@ -1,0 +1,226 @@
+import { addAbortListener } from 'node:events';
+import type { Cancel, Clock } from '../../../actors/core/world.ts';
+import { isSynodError, SynodError } from '../../../actors/support/errors.ts';
+import { abortError } from '../../client/call-group.ts';
+import { Client } from '../../client/client.ts';
+import type { Watch } from '../../client/watches/watch-events.ts';
+import { ClosedError } from '../../errors.ts';
+import { type LockRequest, lockService, REQUESTS } from './application.ts';
+
+/** The holder gives up after this part of its lease. The rest allows for clocks that run at different rates, and for late timers. */
+const SAFE_PART = 0.9;
+const RENEWALS_PER_LEASE = 4;
+const RETRY_MS = 100;
+/** A closing client waits this long for a task, and as long for a release. */
+const CLOSE_MS = 1000;
+/** After these errors, the same operation may succeed. */
+const TRANSIENT = ['SYNOD_OVERLOADED', 'SYNOD_SESSION_EXPIRED', 'SYNOD_RESULT_FORGOTTEN'];
+const NO_TIMEOUT = Number.POSITIVE_INFINITY;
+
+/** The reason of a lock's signal, once the lock is released or its lease has run out. */
+export class LockLostError extends SynodError {
+  constructor(name: string, why: 'released' | 'expired') {
+    super(
+      'SYNOD_LOCK_LOST',
+      why === 'released'
+        ? `the lock "${name}" was released. Acquire it again to continue`
+        : `the lock "${name}" was lost, because its lease was not renewed in time. Stop its work, and acquire it again. ` +
+            'If the cluster was available, this process was blocked: raise leaseMs',
+    );
+  }
+}
+
+/** One request for a lock, from its first operation to its release. */
+export class Lease {
+  /** The work that a closing client waits for before it releases the lock. */
+  task: Promise<unknown> | undefined;
+  /** Whether the client has begun to close. */
+  isClosing = false;
+  readonly #client: Client;
+  readonly #clock: Clock;
+  readonly #request: Pick<LockRequest, 'name' | 'value' | 'leaseMs'> & { readonly id: string };
+  /** Tells the owner to stop. */
+  readonly #stopped = new AbortController();
+  /** Ends the renewals, which continue while a task is stopping. */
+  readonly #ended = new AbortController();
+  readonly #cancelClosing: Cancel;
+  #deadlineMs = Number.POSITIVE_INFINITY;
+  #cancelDeadline: Cancel | undefined;
+  #released: Promise<void> | undefined;
+
+  constructor(client: Client, request: Pick<LockRequest, 'name' | 'value' | 'leaseMs'>) {
+    const { clock, random, beforeClose } = Client.servicesOf(client);
+    const id = [0, 1].map(() => random.integer(0, 2 ** 48).toString(36)).join('.');
+    this.#client = client;
+    this.#clock = clock;
+    this.#request = { ...request, id };
+    this.#cancelClosing = beforeClose(() => this.#close());
+  }
+
+  /** Reading it checks the deadline, because a blocked event loop runs no timer. */
+  get signal(): AbortSignal {
+    if (this.#clock.now() >= this.#deadlineMs) this.#expire();
+    return this.#stopped.signal;
+  }
+
+  stop(reason: unknown): void {
+    this.#stopped.abort(reason);
+  }
+
+  /** Resolves with the token, or with undefined if the lock is held and `waits` is false. Otherwise withdraws the request. */
+  async acquire(waits: boolean, signal: AbortSignal | undefined): Promise<number | undefined> {
+    const what = `acquiring the lock "${this.#request.name}"`;
+    const giveUp = (): void => this.stop(abortError(what, signal!, false));
+    using _ = signal && addAbortListener(signal, giveUp);
+    if (signal?.aborted) giveUp();
+    try {
+      const token = await this.#acquire(waits);
+      if (token === undefined) this.#end();
+      return token;
+    } catch (error) {
+      const reason = this.#stopped.signal.aborted ? this.#stopped.signal.reason : error;
+      // The session orders it after an operation that has timed out.
+      void this.release();
+      throw reason;
+    }
+  }
+
+  /** Never rejects, because a request that is not released expires. */
+  release(): Promise<void> {
+    const { id, name, leaseMs } = this.#request;
+    this.#released ??= this.#client
+      .execute(lockService, { type: 'release', id }, { timeoutMs: leaseMs })
+      .catch(() => {})
+      .finally(this.#cancelClosing);
+    this.#stopRenewing(new LockLostError(name, 'released'));
+    return this.#released;
+  }
+
+  async #acquire(waits: boolean): Promise<number | undefined> {
+    const { signal } = this.#stopped;
+    const operation = { type: 'acquire', ...this.#request, waits } as const;
+    const options = waits ? { signal, timeoutMs: NO_TIMEOUT } : { signal };
+    await using grants = this.#client.watch<LockRequest>(lockService, REQUESTS + operation.id, {
+      exact: true,
+      signal,
+    });
+    let granted: AbortSignal | undefined;
+    for (;;) {
+      const sentMs = this.#clock.now();
+      const wasGranted = granted?.aborted === true;
+      const result = await this.#client
+        .execute(lockService, operation, options)
+        .catch(ignoreTransient(waits));
+      signal.throwIfAborted();
+      if (result?.token === undefined) {
+        if (!waits) return undefined;
+        // The watch only wakes the waiter, because the request may have expired since the grant that it reports.
+        if (granted === undefined || wasGranted) granted = nextGrant(grants);
+        const waitMs = result === undefined ? RETRY_MS : (result.nextExpiryInMs ?? 0) + 1;
+        await sleep(this.#clock, Math.min(waitMs, this.#renewalMs), AbortSignal.any([signal, granted]));
+      } else if (this.#extend(sentMs)) {
+        void this.#keepRenewing(sentMs);
+        return result.token;
+      }
+    }
+  }
+
+  async #keepRenewing(acquiredMs: number): Promise<void> {
+    const { signal } = this.#ended;
+    const operation = { type: 'renew', id: this.#request.id } as const;
+    for (let dueMs = acquiredMs + this.#renewalMs; ;) {
+      await sleep(this.#clock, dueMs - this.#clock.now(), signal);
+      if (signal.aborted) return;
+      const sentMs = this.#clock.now();
+      const isHeld = await this.#client
+        .execute(lockService, operation, { timeoutMs: NO_TIMEOUT })
+        .catch(() => undefined);
+      if (signal.aborted) return;
+      // The owner may have seen the old deadline pass.
+      if (isHeld === false || this.#clock.now() >= this.#deadlineMs) return this.#expire();
+      if (isHeld) this.#extend(sentMs);
+      dueMs = isHeld ? sentMs + this.#renewalMs : this.#clock.now() + RETRY_MS;
+    }
+  }
+
+  /**
+   * Notes that an operation has renewed the lease. The cluster counts from its arrival, and the holder from before it was sent.
+   * Returns false if that time is up already.
+   */
+  #extend(sentMs: number): boolean {
+    const deadlineMs = sentMs + SAFE_PART * this.#request.leaseMs;
+    const remainingMs = deadlineMs - this.#clock.now();
+    if (remainingMs <= 0) return false;
+    this.#deadlineMs = deadlineMs;
+    this.#cancelDeadline?.();
+    this.#cancelDeadline = this.#clock.after(remainingMs, () => this.#expire());
+    return true;
+  }
+
+  get #renewalMs(): number {
+    return this.#request.leaseMs / RENEWALS_PER_LEASE;
+  }
+
+  #expire(): void {
+    this.#end(new LockLostError(this.#request.name, 'expired'));
+  }
+
+  #end(reason?: Error): void {
+    this.#stopRenewing(reason);
+    if (this.task === undefined) this.#cancelClosing();
+  }
+
+  #stopRenewing(reason: Error | undefined): void {
+    this.#cancelDeadline?.();
+    this.#ended.abort();
+    this.stop(reason);
+  }
+
+  /** A task that does not stop keeps its lock until the lease runs out. */
+  async #close(): Promise<void> {
+    this.isClosing = true;
+    this.stop(new ClosedError(`the use of the lock "${this.#request.name}"`));
+    if (this.task === undefined || (await this.#settlesSoon(this.task)))
+      await this.#settlesSoon(this.release());
+    else this.#stopRenewing(undefined);
+  }
+
+  async #settlesSoon(work: Promise<unknown>): Promise<boolean> {
+    const settled = new AbortController();
+    void Promise.allSettled([work]).then(() => settled.abort());
+    await sleep(this.#clock, CLOSE_MS, settled.signal);
+    return settled.signal.aborted;
+  }
+}
+
+/** Returns a signal that is aborted when a watch of a request shows a token. If the watch fails, the waiter only polls. */
+function nextGrant(watch: Watch<LockRequest>): AbortSignal {
+  const granted = new AbortController();
+  const read = async (): Promise<void> => {
+    for (let next = await watch.next(); !next.done; next = await watch.next()) {
+      const event = next.value;
+      const [request] =
+        event.type === 'snapshot' ? event.entries.values() : ['value' in event ? event.value : undefined];
+      if (request?.token !== undefined) return granted.abort();
+    }
+  };
+  read().catch(() => {});
+  return granted.signal;
+}
+
+function ignoreTransient(isRetried: boolean): (error: unknown) => undefined {
+  return (error) => {
+    if (isRetried && isSynodError(error) && TRANSIENT.includes(error.code)) return undefined;
+    throw error;
+  };
+}
+
+/** Resolves after `ms`, or as soon as the signal is aborted. */
+export async function sleep(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return;
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const cancel = clock.after(Math.max(0, ms), resolve);
+  using _ = addAbortListener(signal, () => resolve());
+  await promise;
+  cancel();
+}
