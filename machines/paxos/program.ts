@@ -59,8 +59,8 @@ export const program: LoadProgram = async (world, options) => {
     settings.replayWithVersion,
   );
   state.replayCheck.begin(journal, (slot) => rangeRecord(recalled.range, slot));
-  // An outvoted node supplies no snapshot, so it recovers as much log as it can for lagging nodes.
-  const dropped = state.agreement.isOutvoted ? readDropped(journal, records.keptFrom) : [];
+  // A node with a verdict supplies no snapshot, so it recovers as much log as it can for lagging nodes.
+  const dropped = state.agreement.isSource ? [] : readDropped(journal, records.keptFrom);
   const pvalues = [...dropped, ...records.accepted];
   const recalled = recallUnsaved(
     recall(store, state.applied, pvalues),

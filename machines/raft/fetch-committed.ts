@@ -25,6 +25,9 @@ export const actions = {
 
   answerFetch({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'fetch');
+    // The snapshot of another server is safer than this log, which a deploy may have given other results.
+    const { agreement } = context;
+    if (agreement?.isSource === false && !agreement.isLastResortAfter(event.previous.index)) return [];
     const { log, term, replica, settings } = context;
     const commit = log.commitIndex;
     const { previous } = event;

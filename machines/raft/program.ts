@@ -115,8 +115,8 @@ export const program: LoadProgram = async (world, options) => {
           applied: state.applied,
           unretainedIndex: Math.max(
             lastUnretainedSlot(slots, state, settings),
-            // Only a leader passes on its log, and an outvoted node leads only as a last resort.
-            state.agreement.isOutvoted ? 0 : lastDeployedSlot(slots, state),
+            // A node with a verdict supplies no snapshot, so lagging nodes need its log.
+            state.agreement.isSource ? lastDeployedSlot(slots, state) : 0,
           ),
           isFirstLeader: isNew && node === nodes[0],
           isNew,

@@ -194,14 +194,14 @@ export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topolog
 /**
  * Returns the nodes in the order in which a backup tries them. Nodes with deferred operations come last, because only a
  * cluster could restore their backup. Otherwise the leader comes last, because it is the busiest node. Omits the
- * nodes with whose data no majority agrees.
+ * nodes with whose data no majority agrees, and those that cannot catch up for that reason.
  */
 export function backupSourcesOf(reports: readonly NodeReport[]): string[] {
   const leader = leaderOf(reports);
   const rankOf = (report: NodeReport): number =>
     (report.replica.deferred ? 2 : 0) + (report === leader ? 1 : 0);
   return reports
-    .filter(({ replica }) => replica.whyNoSource === undefined)
+    .filter(({ replica }) => replica.whyNoSource === undefined && !replica.isStranded)
     .sort((a, b) => rankOf(a) - rankOf(b))
     .map(({ node }) => node);
 }

@@ -451,7 +451,7 @@ export class Cluster extends NodeGroup {
   async #backupSources(): Promise<string[]> {
     const reports = await this.#observe(this.host.nodes);
     const nodes = backupSourcesOf(reports);
-    const reason = reports[0]?.replica.whyNoSource;
+    const reason = reports.map(({ replica }) => replica.whyNoSource).find(Boolean);
     if (nodes.length === 0 && reason !== undefined) throw new NoBackupSourceError(reason);
     return nodes;
   }

@@ -42,6 +42,8 @@ export class Agreement {
   /** The stored disputes about applications that this replica does not have. */
   #otherVerdicts: readonly Verdict[] = [];
   readonly #suspected = new Set<string>();
+  /** The suspicions that no vote has ended yet. Unlike `#suspected`, they outlast a restart. */
+  readonly #doubts = new Map<string, Verdict>();
   readonly #warned = new Set<string>();
   #round: Round | undefined;
   #hasTallied = false;
@@ -58,7 +60,12 @@ export class Agreement {
   load(store: JournalView, applied: number): void {
     const stored = loadVerdicts(store);
     // A verdict about a later slot concerns data that was deleted to make room for a snapshot.
-    const verdicts = stored?.verdicts.filter(({ index }) => index <= applied) ?? [];
+    const current = stored?.verdicts.filter(({ index }) => index <= applied) ?? [];
+    const verdicts = current.filter(({ kind }) => kind !== 'suspected');
+    this.#doubts.clear();
+    for (const doubt of current)
+      if (doubt.kind === 'suspected' && this.#find(doubt.application) !== undefined)
+        this.#doubts.set(doubt.application, doubt);
     this.#peers.hasSeenDifference = stored !== undefined;
     this.#hasTallied = stored?.hasTallied ?? false;
     this.#isUnsaved = false;
@@ -81,8 +88,7 @@ export class Agreement {
   takeUnsaved(): JournalWrite[] {
     if (!this.#isUnsaved) return [];
     this.#isUnsaved = false;
-    const verdicts = [...this.#otherVerdicts, ...this.#verdicts.values()];
-    return [verdictsRecord({ hasTallied: this.#hasTallied, verdicts })];
+    return [verdictsRecord({ hasTallied: this.#hasTallied, verdicts: this.#stored })];
   }
 
   /** The writes that end all verdicts, for the transaction that switches to a snapshot. */
@@ -113,7 +119,11 @@ export class Agreement {
 
   /** Whether the replica knows of no difference at all. */
   get isUnanimous(): boolean {
-    return this.servesAll && this.#peers.differences().next().done === true;
+    return this.servesAll && this.#doubts.size === 0 && this.#peers.differences().next().done === true;
+  }
+
+  get isStranded(): boolean {
+    return this.#timers.isStranded;
   }
 
   get isOutvoted(): boolean {
@@ -149,10 +159,7 @@ export class Agreement {
 
   /** Whether snapshots and backups may copy this replica. A copy is one more vote for its data. */
   get isSource(): boolean {
-    if (this.#suspected.size > 0 || this.#otherVerdicts.length > 0) return false;
-    return this.#verdicts
-      .values()
-      .every((verdict) => verdict.kind === 'disputed' && this.#isUnopposed(verdict));
+    return this.#stored.length === 0;
   }
 
   /**
@@ -170,8 +177,8 @@ export class Agreement {
 
   /** Returns the error that explains why this replica is no source, unless it is still waiting for a verdict. */
   whyNoSource(node: string): ReplicasDifferError | undefined {
-    const [verdict] = [...this.#verdicts.values(), ...this.#otherVerdicts];
-    if (verdict === undefined || this.isSource) return undefined;
+    const verdict = this.#stored.find(({ application }) => !this.#suspected.has(application));
+    if (verdict === undefined) return undefined;
     const { application, other, index, kind } = verdict;
     return this.#errorOf({ application, nodes: [node, other], index }, kind);
   }
@@ -270,6 +277,8 @@ export class Agreement {
       this.#verdicts.delete(application);
       this.#isUnsaved = true;
     }
+    const doubt = this.#doubts.get(application);
+    if (doubt !== undefined && this.#isBacked(round, application, doubt)) this.#endDoubt(application);
     this.#suspected.delete(application);
     if (this.#verdicts.get(application)?.kind === 'outvoted') return;
     const open = this.#peers
@@ -282,11 +291,28 @@ export class Agreement {
     const contested = open.filter(({ difference }) => !difference.isConceded);
     const overdue = contested.find(({ difference }) => difference.rounds >= SUSPECTED_ROUNDS);
     if (overdue !== undefined) this.#decide('disputed', overdue);
-    else if (contested.length > 0) this.#suspected.add(application);
+    else if (contested.length > 0) this.#suspect(contested[0]!);
+    else if (open.some(({ other }) => other === doubt?.other)) this.#endDoubt(application);
+  }
+
+  #suspect({ application, other, difference: { after, index } }: Found): void {
+    this.#suspected.add(application);
+    if (this.#doubts.has(application)) return;
+    this.#doubts.set(application, { application, kind: 'suspected', other, after, index });
+    this.#isUnsaved = true;
+  }
+
+  #endDoubt(application: string): void {
+    if (this.#doubts.delete(application)) this.#isUnsaved = true;
+  }
+
+  get #stored(): Verdict[] {
+    return [...this.#verdicts.values(), ...this.#otherVerdicts, ...this.#doubts.values()];
   }
 
   #decide(kind: Verdict['kind'], { application, other, difference: { after, index } }: Found): void {
     this.#verdicts.set(application, { application, kind, other, after, index });
+    this.#doubts.delete(application);
     this.#isUnsaved = true;
   }
 
@@ -298,16 +324,6 @@ export class Agreement {
       return relation !== undefined && relation.from <= after && relation.equalAt >= index;
     };
     return voterSets.every((voters) => 2 * voters.filter(agrees).length > voters.length);
-  }
-
-  /** Returns whether all voters that have differed in a dispute have lost their data since, as in a rebuild. */
-  #isUnopposed({ application }: Verdict): boolean {
-    if (this.#round === undefined) return false;
-    return this.#otherVoters().every((voter) => {
-      if (this.#peers.dataOf(voter) === 'none') return true;
-      const relation = this.#peers.relationTo(voter, application);
-      return relation !== undefined && relation.difference === undefined;
-    });
   }
 
   /** Returns whether no further vote can change the outcome of a difference. */
@@ -343,7 +359,8 @@ export class Agreement {
     const relation = this.#peers.relationTo(other, application);
     const own: DifferingNode = [node, version];
     const theirs: DifferingNode = [other, relation === undefined ? version : relation.version];
-    if (kind === 'disputed') return new ReplicasDifferError(application, own, theirs, index, undefined);
+    if (kind === 'disputed' || kind === 'suspected')
+      return new ReplicasDifferError(application, own, theirs, index, undefined);
     return new ReplicasDifferError(application, own, theirs, index, kind === 'outvoted' ? node : other);
   }
 

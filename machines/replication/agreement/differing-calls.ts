@@ -111,7 +111,7 @@ export function differenceStatusOf({
   node,
   leader,
   state: { agreement },
-}: Replica): Pick<ReplicaStatus, 'differences' | 'outvoted' | 'whyNoSource'> {
+}: Replica): Pick<ReplicaStatus, 'differences' | 'outvoted' | 'whyNoSource' | 'isStranded'> {
   const differences = leader === node ? agreement.differencesOf(node) : [];
   const { outvotedIn: applications } = agreement;
   const whyNoSource = agreement.whyNoSource(node)?.message;
@@ -120,6 +120,7 @@ export function differenceStatusOf({
     ...(differences.length > 0 && { differences }),
     ...(reason !== undefined && { outvoted: { applications, reason } }),
     ...(whyNoSource !== undefined && { whyNoSource }),
+    ...(agreement.isStranded && { isStranded: true }),
   };
 }
 

@@ -29,7 +29,7 @@ export class OutageTimers {
   #leaderlessMs = 0;
   /** How much longer this node keeps a leadership that no other node has won. */
   #lastResortMs = 0;
-  /** How long the replica has applied nothing under a leader, while all replicas that were ahead withheld their data. */
+  /** How long the replica has applied nothing under a leader, while the replicas that were ahead withheld their data. */
   #stalledMs = 0;
 
   constructor(peers: PeerReplicas) {
@@ -56,7 +56,10 @@ export class OutageTimers {
 
   countRound({ applied, leader, roundMs, electionTimeoutMs }: Round): void {
     const ahead = applied !== undefined && applied === this.#applied ? this.#peers.aheadOf(applied) : [];
-    const isStalled = ahead.length > 0 && ahead.every(({ withholdsData }) => withholdsData);
+    // With Raft, only the leader supplies snapshots.
+    const isStalled =
+      ahead.some(({ node, withholdsData }) => node === leader && withholdsData) ||
+      (ahead.length > 0 && ahead.every(({ withholdsData }) => withholdsData));
     if (!isStalled) this.#stalledMs = 0;
     else if (leader !== undefined) this.#stalledMs += roundMs;
     this.#applied = applied;

@@ -87,8 +87,9 @@ export class PeerReplicas {
   }
 
   /** Returns the reachable peers that have applied a slot after `applied`. */
-  aheadOf(applied: number): Pick<Peer, 'withholdsData'>[] {
-    return [...this.#peers.values()].filter((peer) => peer.applied > applied && isReachable(peer));
+  aheadOf(applied: number): { readonly node: string; readonly withholdsData: boolean }[] {
+    const ahead = [...this.#peers].filter(([, peer]) => peer.applied > applied && isReachable(peer));
+    return ahead.map(([node, { withholdsData }]) => ({ node, withholdsData }));
   }
 
   *differences(): Generator<Found, undefined> {

@@ -14,8 +14,12 @@ export interface Divergence {
 /** The reason why a replica does not serve an application. */
 export interface Verdict extends Divergence {
   readonly application: string;
-  /** `outvoted`: a majority agrees on other data. `disputed`: replicas differ, and no majority is known to agree. */
-  readonly kind: 'outvoted' | 'disputed';
+  /**
+   * - `outvoted`: a majority agrees on other data.
+   * - `disputed`: replicas differ, and no majority is known to agree.
+   * - `suspected`: the votes were still pending. After a restart, the replica serves, but supplies no copy.
+   */
+  readonly kind: 'outvoted' | 'disputed' | 'suspected';
   /** A node whose data differs from this node's. */
   readonly other: string;
 }
@@ -62,7 +66,7 @@ export function loadVerdicts(store: JournalView): StoredVerdicts | undefined {
 function isRow(row: unknown): row is [string, Verdict['kind'], string, number, number] {
   if (!Array.isArray(row)) return false;
   const [application, kind, other, after, index] = row as unknown[];
-  if (kind !== 'outvoted' && kind !== 'disputed') return false;
+  if (kind !== 'outvoted' && kind !== 'disputed' && kind !== 'suspected') return false;
   return (
     [application, other].every((name) => typeof name === 'string') &&
     [after, index].every(isNonNegativeInteger)

@@ -116,6 +116,8 @@ export type ReplicaStatus = {
   };
   /** Set while the replica supplies no backup, because no majority agrees with its data. */
   readonly whyNoSource?: string;
+  /** Set while the replica cannot catch up, because the others supply no snapshot. */
+  readonly isStranded?: true;
 };
 
 /** The members of a cluster. */

@@ -293,16 +293,50 @@ for (const protocol of ['raft', 'paxos'] as const) {
       expect(await test.add()).to.equal(2);
     });
 
-    it('serve again once the only opponent has been rebuilt', async () => {
+    it('are decided by a node that was down, also after a restart of the others', async () => {
       await using test = await start();
-      await test.crash(2);
-      await test.spoil([1]);
+      await test.add(green);
+      await test.close(2);
+      await test.spoil([0]);
       await test.close(0, 1);
-      test.world.forget('1');
       await test.restart(...ALL);
+      await test.wait(10_000);
+      expect(await test.read()).to.equal(1);
+    });
+
+    it('give no copy to a node that has lost its disk, while a voter that may decide is down', async () => {
+      await using test = await start();
+      await test.add(green);
+      await test.close(...ALL);
+      await test.restart(...ALL);
+      await test.add(green);
+      await test.wait();
+      await test.close(2);
+      await test.spoil([0]);
+      await test.crash(1);
+      test.world.forget('1');
+      await test.restart(1);
       await test.wait(5000);
-      expect(await test.ready()).to.deep.equal([true, true, true]);
-      expect([await test.read(red, 1), await test.add()]).to.deep.equal([1, 2]);
+      await test.restart(2);
+      await test.wait(5000);
+      expect(await test.read()).to.be.oneOf([1, DIFFER]);
+    });
+
+    it('give no copy after a restart that has interrupted the votes', async () => {
+      await using test = await start({ settings: SHORT_LOG[protocol] });
+      await test.add(green);
+      await test.close(2);
+      await test.add(red, [1]);
+      for (let count = 0; count < 5; count++) await test.add(green);
+      await test.wait(300);
+      await test.close(1);
+      await test.wait();
+      await test.close(0);
+      await test.restart(1, 2);
+      await test.wait(5000);
+      await test.restart(0);
+      await test.wait(5000);
+      expect(await test.read()).to.be.oneOf([1, DIFFER]);
     });
 
     it('give no copy to a lagging node, which would decide the dispute by chance', async () => {
@@ -315,6 +349,8 @@ for (const protocol of ['raft', 'paxos'] as const) {
       await test.restart(2);
       await test.wait(5000);
       expect([await test.add(), await test.read(), await test.add(green)]).to.deep.equal([DIFFER, DIFFER, 7]);
+      const backup = test.cluster.backUp(join(tmpdir(), 'never-written.backup'));
+      expect(await rejectionOf(test.drive(backup))).to.include({ code: DIFFER });
     });
 
     it('withhold the result of an operation that was applied before the verdict', async () => {
