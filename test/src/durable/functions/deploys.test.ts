@@ -95,6 +95,12 @@ describe('a deploy that changes steps with the same name', () => {
       async ({ call }) => [await call('run', 'fraud'), await call('run', 'charge')],
     ],
     [
+      'inserts a call in minified code',
+      ({ call }) => call('run', 'charge', { input: 'price' }),
+      // biome-ignore format: a call with one string precedes the next call on its line
+      async ({ call }) => [await call('run', 'charge', { input: 'fee' }), String('paid'), await call('run', 'charge', { input: 'price' })],
+    ],
+    [
       'inserts a message',
       async ({ send, self, step }) => [await send('tell', self, { type: 'old' }), await step('wait', never)],
       async ({ send, self }) => [

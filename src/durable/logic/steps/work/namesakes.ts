@@ -21,7 +21,10 @@ function dataDigestOf({ kind, message, until }: Request): number | undefined {
 const literalCounts = new WeakMap<object, ReadonlyMap<string, number>>();
 
 function literalsOf(text: string): ReadonlyMap<string, number> {
-  const literals = Array.from(text.matchAll(/\(\s*(['"`])(.+?)\1\s*,/g), (match) => match[2]!);
+  const literals = Array.from(
+    text.matchAll(/\(\s*(['"`])((?:\\.|(?!\1)[^\\\n])+)\1\s*,/g),
+    (match) => match[2]!,
+  );
   return new Map(Array.from(Map.groupBy(literals, String), ([literal, { length }]) => [literal, length]));
 }
 
