@@ -291,7 +291,11 @@ export class Client extends BaseClient {
     const { timeoutMs = this.timeoutMs, signal } = options ?? NO_OPTIONS;
     const ask = (remainingMs: number): Promise<Version> =>
       this.query(VERSION_IN_FORCE, application.name, { timeoutMs: remainingMs, signal });
-    await waitForVersion(application, ask, this.#gateway.clock, timeoutMs);
+    await waitForVersion(application, ask, this.#gateway.clock, timeoutMs).catch((error: unknown) => {
+      throw signal?.aborted
+        ? abortError(`waiting for the version of ${application.name}`, signal, false)
+        : error;
+    });
   }
 
   /**

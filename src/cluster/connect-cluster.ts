@@ -122,14 +122,14 @@ interface Purpose {
   readonly check?: (protocol: string) => void;
   /** False for clients that cannot continue with a cluster that is restored from a backup. */
   readonly followsRestore?: boolean;
-  /** The connection is only used to read the status, so any node that responds is enough. */
-  readonly isForStatus?: boolean;
+  /** Any node that responds is enough, as for reading the status. */
+  readonly needsNoMajority?: boolean;
 }
 
 /** Connects to a cluster of any protocol. */
 export async function connectAny(
   options: ConnectClusterOptions,
-  { check, followsRestore = true, isForStatus = false }: Purpose = {},
+  { check, followsRestore = true, needsNoMajority = false }: Purpose = {},
 ): Promise<AnyCluster> {
   const { cluster = CLUSTER, timeoutMs = TIMEOUT_MS } = options;
   checkOption(addressesRule(options), options.members, 'members');
@@ -160,7 +160,7 @@ export async function connectAny(
         transportOf(options, Object.values(addresses));
       },
       needsQuorum: ({ protocol }) =>
-        !isForStatus && protocol !== 'eventual' && programNameIn(protocol) === undefined,
+        !needsNoMajority && protocol !== 'eventual' && programNameIn(protocol) === undefined,
       warn,
     },
     world,
@@ -181,7 +181,7 @@ export async function connectAny(
     openTransport: (warn) => openTransport(transport, world, warn),
   });
   const connected = clusterOf(protocol, host, group);
-  if (!isForStatus) return startWithin(connected, timeoutMs);
+  if (!needsNoMajority) return startWithin(connected, timeoutMs);
   await NodeGroup.reach(connected);
   return connected;
 }

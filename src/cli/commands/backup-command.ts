@@ -101,12 +101,15 @@ async function backUpCluster(
   options: BackupArguments,
   signal: AbortSignal,
 ): Promise<number> {
-  await using cluster = await connectAny({
-    ...networkOptionsOf(options),
-    members,
-    onNodeEnded: () => {},
-    onWarning: (warning) => writeError(`${warning.message}\n`),
-  });
+  await using cluster = await connectAny(
+    {
+      ...networkOptionsOf(options),
+      members,
+      onNodeEnded: () => {},
+      onWarning: (warning) => writeError(`${warning.message}\n`),
+    },
+    { needsNoMajority: options.node !== undefined },
+  );
   if (cluster instanceof ProgramCluster) throw programBackupError(cluster.protocol);
   if (!(cluster instanceof Cluster))
     throw new UnsupportedError('a backup', cluster.protocol, 'stop all nodes, then copy their data folders');

@@ -51,7 +51,7 @@ export function statusCommand(setExitStatus: (status: number) => void): Command 
     const events = { onNodeEnded: () => {}, onWarning: (warning: Error) => note(messageWithCode(warning)) };
     await using cluster = await connectAny(
       { ...networkOptionsOf(options), members, ...events },
-      { isForStatus: true },
+      { needsNoMajority: true },
     );
     const id = cluster.id === undefined ? '' : ` in cluster ${cluster.id}`;
     note(`synod: ${await countMembers(cluster)} nodes running ${nameOfChoice(cluster)}${id}`);

@@ -35,6 +35,8 @@ export interface Status {
   readonly deferred?: readonly string[];
   /** One line for each node and application with a version. */
   readonly versions?: readonly string[];
+  /** One line for each node whose data differs from the leader's. */
+  readonly differences?: readonly string[];
   /** The server of the shell's client. */
   readonly own?: number | undefined;
 }
@@ -57,7 +59,7 @@ function protocolStatus(cluster: AnyCluster): Promise<Status> {
 
 /** Prints a table with one row per node, followed by the links that are cut. */
 export function printStatus(
-  { noun, rows, cut, remarks = [], deferred = [], versions = [], own }: Status,
+  { noun, rows, cut, remarks = [], deferred = [], versions = [], differences = [], own }: Status,
   print: (line: string) => void,
   isInteractive: boolean,
 ): void {
@@ -73,14 +75,17 @@ export function printStatus(
   for (const line of table.toString().split('\n')) print(line);
   const links = cut.map(([a, b]) => `${a}-${b}`).join(' ');
   if (cut.length > 0) print(isInteractive ? `cut links: ${links}` : `cut: ${links}`);
-  for (const line of [...versions, ...deferred]) print(line);
+  for (const line of [...versions, ...deferred, ...differences]) print(line);
   if (isInteractive) for (const remark of remarks) print(remark);
 }
 
 async function replicationStatus(cluster: Cluster): Promise<Status> {
   const isRaft = cluster.protocol === 'raft';
   const reporting = Promise.all(cluster.nodes.map((node) => cluster.report(node)));
-  const [{ nodes, cut, leader }, reports] = await Promise.all([cluster.status(), reporting]);
+  const [{ nodes, cut, leader, differences: pairs }, reports] = await Promise.all([
+    cluster.status(),
+    reporting,
+  ]);
   const remarks: string[] = [];
   const rows = nodes.map(({ node, up, leads, member, applied, durable }): StatusRow => {
     const own = reports.find((report) => report?.node === String(node))?.leader;
@@ -110,7 +115,15 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
       return `versions of "${name}" on node ${node}: ${own} (in force: ${inForce ?? 'none'})`;
     }),
   );
-  return { noun: 'node', rows, cut, remarks, deferred, versions };
+  const differences = pairs.map(({ application, nodes: [one, other] }) => {
+    const outvoted = nodes.find(
+      ({ node, differsIn }) => [one, other].includes(node) && differsIn?.includes(application),
+    );
+    const outcome =
+      outvoted === undefined ? 'no majority is known to agree' : `node ${outvoted.node} does not serve`;
+    return `data of "${application}" differs on nodes ${one} and ${other}: ${outcome} (SYNOD_REPLICAS_DIFFER)`;
+  });
+  return { noun: 'node', rows, cut, remarks, deferred, versions, differences };
 }
 
 function raftRoleOf(leads: boolean, hasVote: boolean): string {

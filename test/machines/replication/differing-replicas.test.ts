@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { seededRandom } from '../../../actors/core/world.ts';
 import { backupSourcesOf } from '../../../src/cluster/cluster-status.ts';
 import { openActors } from '../../../src/durable/open-actors.ts';
+import { statusOf } from '../../../src/tools/shell/status.ts';
 import { rejectionOf } from '../../errors.ts';
 import { seeds } from '../../seeds.ts';
 import { counters } from '../../src/durable/counters.ts';
@@ -36,6 +37,9 @@ for (const protocol of ['raft', 'paxos'] as const) {
         expect(nodes.map(({ ready }) => ready)).to.deep.equal(ALL.map((node) => node !== odd));
         expect(nodes[odd]!.differsIn).to.deep.equal(['red']);
         expect(differences.map(({ nodes }) => nodes)).to.deep.equal([[leader, odd]]);
+        expect((await test.drive(statusOf(test.cluster))).differences).to.deep.equal([
+          `data of "red" differs on nodes ${leader} and ${odd}: node ${odd} does not serve (SYNOD_REPLICAS_DIFFER)`,
+        ]);
         expect([await test.read(), await test.add()]).to.deep.equal([1, 2]);
         expect([await test.read(red, odd), await test.read(green, odd)]).to.deep.equal([DIFFER, DIFFER]);
         const error = await rejectionOf(test.drive(test.client.follow(red, null, 100, odd)));

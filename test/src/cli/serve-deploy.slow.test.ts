@@ -101,6 +101,45 @@ describe('a deploy of an application to `synod serve`', () => {
       }
     });
 
+  it('backs up a node whose data differs with --node, although its only peer is gone', async () => {
+    using workplace = new Workplace();
+    const module = workplace.file('pid.mjs', sourceOf(1).replace('?? 0) + 1)', '?? 0) + process.pid)'));
+    const addresses = [await freeAddress(), await freeAddress()];
+    const nodes = addresses.map((_, node) => {
+      const place = ['--node', `${node}`, '--members', `0=${addresses[0]},1=${addresses[1]}`];
+      const child = workplace.start([
+        'serve',
+        ...place,
+        '--data',
+        join(workplace.path, `${node}`),
+        '--application',
+        module,
+      ]);
+      return { child, exit: ended(child) };
+    });
+    try {
+      const events = { onWarning: () => {}, onNodeEnded: () => {} };
+      await using cluster = await connectCluster({ members: addresses, timeoutMs: 60_000, ...events });
+      await (await cluster.client()).execute(await load(module), 'credit');
+      await until(async () => (await cluster.report(1))?.replica.whyNoSource !== undefined);
+      nodes[0]!.child.kill('SIGKILL');
+      await nodes[0]!.exit;
+      const file = join(workplace.path, 'chosen.backup');
+      const { status, stderr } = await workplace.run([
+        'backup',
+        file,
+        '--connect',
+        addresses[1]!,
+        '--node',
+        '1',
+      ]);
+      expect(status, stderr).to.equal(0);
+    } finally {
+      for (const { child } of nodes) child.kill('SIGKILL');
+      await Promise.all(nodes.map(({ exit }) => exit));
+    }
+  });
+
   it('exits if the log needs another version, unless --replay-with-version names its own', async () => {
     using workplace = new Workplace();
     const first = workplace.file('first.mjs', sourceOf(1));
