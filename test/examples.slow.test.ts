@@ -7,6 +7,11 @@ import { PROGRAM_MS_MAX } from './timeouts.ts';
 
 const EXPECTED_OUTPUT: Record<string, readonly string[]> = {
   'eventual.ts': ['server 1 has not received the write yet', 'colour is blue', 'server 7 has colour = blue'],
+  'three-instances.ts': [
+    'The instances use EUR, EUR, EUR',
+    'One instance bills, and is now killed',
+    'Another instance has taken over',
+  ],
   'key-value.ts': [
     'colour is blue',
     'blue to green: true',

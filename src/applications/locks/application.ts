@@ -30,7 +30,7 @@ export interface LockRequest {
   readonly token?: number;
 }
 
-interface Values {
+export interface Values {
   lastToken: number;
   [key: `holder/${string}`]: LockHolder;
   [key: `request/${string}`]: LockRequest;
@@ -42,7 +42,7 @@ interface Values {
 
 type State = TypedState<Values>;
 
-interface Acquire extends Pick<LockRequest, 'name' | 'value' | 'leaseMs'> {
+export interface Acquire extends Pick<LockRequest, 'name' | 'value' | 'leaseMs'> {
   readonly id: string;
   readonly waits: boolean;
 }

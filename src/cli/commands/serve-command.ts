@@ -8,9 +8,7 @@ import type { FileUrl } from '../../../actors/support/module-files.ts';
 import { isFileUrl, moduleUrlOf } from '../../../actors/support/module-files.ts';
 import type { Application } from '../../../machines/replication/application/application.ts';
 import { withoutPrevious } from '../../../machines/replication/versions/application-versions.ts';
-import { chatService } from '../../applications/chat-service/application.ts';
-import { chatroom } from '../../applications/chatroom/application.ts';
-import { kv } from '../../applications/key-value-store/application.ts';
+import { BUILT_IN_APPLICATIONS } from '../../applications/built-in.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { joinCluster, type MemberOptions, obstacleToMemory } from '../../cluster/join-cluster.ts';
@@ -226,7 +224,7 @@ async function handOver(member: Cluster, node: number, log: Log): Promise<void> 
 }
 
 async function applicationsOf({ application: path }: ServeArguments): Promise<readonly Application[]> {
-  if (path === undefined) return [kv, chatroom, chatService];
+  if (path === undefined) return BUILT_IN_APPLICATIONS;
   const exported = Object.values(await importModule(moduleUrlOf(path)));
   const applications = withoutPrevious(exported.filter(isApplication));
   if (applications.length === 0) throw new UsageError(`--application: ${path} exports no application`);

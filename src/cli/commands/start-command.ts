@@ -6,9 +6,7 @@ import { FilesMissingError, SetAsideError } from '../../../actors/support/errors
 import { inertLines } from '../../../actors/support/inert.ts';
 import type { FileUrl } from '../../../actors/support/module-files.ts';
 import { isFileUrl } from '../../../actors/support/module-files.ts';
-import { chatService } from '../../applications/chat-service/application.ts';
-import { chatroom } from '../../applications/chatroom/application.ts';
-import { kv } from '../../applications/key-value-store/application.ts';
+import { BUILT_IN_APPLICATIONS } from '../../applications/built-in.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { creatorOn, startProgramOn } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
@@ -143,7 +141,7 @@ async function clusterOf(
     case 'eventual':
       return create({ ...choice, nodes, ...clusterOptions });
     default:
-      return create({ ...choice, nodes, application: [kv, chatroom, chatService], ...clusterOptions });
+      return create({ ...choice, nodes, application: BUILT_IN_APPLICATIONS, ...clusterOptions });
   }
 }
 

@@ -93,6 +93,25 @@ export const SUBJECTS: readonly Subject[] = [
     ],
   },
   {
+    name: 'locking',
+    summary: 'let one client at a time do something',
+    actions: [
+      {
+        name: 'lock',
+        meaning: 'acquire a lock if it is free, and print its token',
+        prompts: LOGS,
+        scripts: LOGS,
+      },
+      { name: 'unlock', meaning: 'release a lock', prompts: LOGS, scripts: LOGS },
+      {
+        name: 'locks',
+        meaning: 'list the locks that are held, with their holders',
+        prompts: LOGS,
+        scripts: LOGS,
+      },
+    ],
+  },
+  {
     name: 'requests',
     summary: 'talk to the actors of your protocol',
     actions: [

@@ -3,12 +3,14 @@ import { ChatStatus } from '../../applications/chat-service/chat-status.ts';
 import { chatServiceThrough } from '../../applications/chat-service/client.ts';
 import { openChatroom } from '../../applications/chatroom/client.ts';
 import { openKeyValueStore } from '../../applications/key-value-store/client.ts';
+import { openLocks } from '../../applications/locks/client.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { nameOfChoice } from '../built-in-protocols.ts';
 import type { ProtocolKind } from '../scenario/actions.ts';
+import { TypedLocks } from '../scenario/chat/typed-locks.ts';
 import type { Commands } from '../scenario/command.ts';
 import { type Bound, bindCommand, runningOn } from '../scenario/command.ts';
 import { LineError, withHint } from '../scenario/errors.ts';
@@ -22,7 +24,7 @@ import { type ReplicationSystem, shellCommands } from './shell-commands.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
 import { transactionCommands } from './transaction-commands.ts';
 
-/** The shell's sender name in the chat room. */
+/** The shell's name in the chat room, and as the holder of a lock. */
 const SENDER = 'shell';
 
 /** The commands of a cluster's prompt, and the clients that they share. */
@@ -101,6 +103,7 @@ async function replicationSystem(cluster: Cluster): Promise<ReplicationSystem> {
     cluster,
     client,
     store: openKeyValueStore(client),
+    locks: new TypedLocks(openLocks(client), SENDER),
     service: chatServiceThrough(async (work) => (cluster.hasQuorum() ? work(client) : ChatStatus.failed)),
     room: openChatroom(cluster, client, SENDER),
   };

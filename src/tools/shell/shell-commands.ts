@@ -1,4 +1,5 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import { inert } from '../../../actors/support/inert.ts';
 import { ChatStatus } from '../../applications/chat-service/chat-status.ts';
 import type { ChatService } from '../../applications/chat-service/client.ts';
 import type { Chatroom } from '../../applications/chatroom/client.ts';
@@ -15,7 +16,16 @@ import {
   type ServiceRun,
   serviceCommands,
 } from '../scenario/chat/service-commands.ts';
-import { type Commands, command, optional, runningOn, text, wholeNumber } from '../scenario/command.ts';
+import type { TypedLocks } from '../scenario/chat/typed-locks.ts';
+import {
+  type Commands,
+  command,
+  labelled,
+  optional,
+  runningOn,
+  text,
+  wholeNumber,
+} from '../scenario/command.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
 import { promptFaults } from './prompt-faults.ts';
 import { node, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
@@ -37,6 +47,7 @@ export interface ReplicationSystem {
   /** The client that the store and the room use. */
   readonly client: Pick<Client, 'idle'>;
   readonly store: KeyValueStore;
+  readonly locks: TypedLocks;
   /** Returns status 199 immediately if no majority is up and connected. */
   readonly service: ChatService;
   readonly room: Omit<Chatroom, keyof AsyncDisposable>;
@@ -93,6 +104,36 @@ const commands: Commands<ShellScope, ShellSession> = {
     async act(session, keyPrefix) {
       requireMajority(session.cluster);
       await printEntries(session, session.store.scan(keyPrefix, { limit: session.entriesMax + 1 }));
+    },
+  }),
+  lock: stringCommand({
+    arguments: [labelled(key, 'NAME')],
+    example: 'import',
+    details: 'The prompt holds the lock until you unlock it or exit.',
+    async act({ cluster, locks, isInteractive, print }, name) {
+      requireMajority(cluster);
+      const token = await locks.lock(name);
+      if (!isInteractive) print(`${name}:${token ?? 'ERR_HELD'}`);
+      else print(token === undefined ? 'the lock has a holder' : `locked, with token ${token}`);
+    },
+  }),
+  unlock: stringCommand({
+    arguments: [labelled(key, 'NAME')],
+    example: 'import',
+    async act({ cluster, locks, note }, name) {
+      requireMajority(cluster);
+      note((await locks.unlock(name)) ? 'released' : 'this prompt does not hold the lock');
+    },
+  }),
+  locks: stringCommand({
+    arguments: [prefix],
+    example: 'imp',
+    details: 'Each line has the name, the token, and the value of the holder.',
+    async act({ cluster, locks, print, note }, namePrefix) {
+      requireMajority(cluster);
+      const lines = await locks.list(namePrefix);
+      for (const line of lines) print(inert(line));
+      if (lines.length === 0) note('no lock is held');
     },
   }),
   send: stringCommand({

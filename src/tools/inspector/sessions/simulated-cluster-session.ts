@@ -1,7 +1,5 @@
 import type { SimulatedHost, TraceRecord } from '../../../../actors/hosts/simulated/index.ts';
-import { chatService } from '../../../applications/chat-service/application.ts';
-import { chatroom } from '../../../applications/chatroom/application.ts';
-import { kv } from '../../../applications/key-value-store/application.ts';
+import { BUILT_IN_APPLICATIONS } from '../../../applications/built-in.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
 import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
@@ -48,6 +46,6 @@ function clusterOf(
     case '2pc':
       return createSimulatedCluster({ ...world, ...choice });
     default:
-      return createSimulatedCluster({ ...world, ...choice, application: [kv, chatroom, chatService] });
+      return createSimulatedCluster({ ...world, ...choice, application: BUILT_IN_APPLICATIONS });
   }
 }

@@ -1,10 +1,9 @@
 import { isBinary } from '../../../../actors/encoding/plain-data.ts';
-import { chatService } from '../../../applications/chat-service/application.ts';
+import { BUILT_IN_APPLICATIONS } from '../../../applications/built-in.ts';
 import type { ChatServiceClient } from '../../../applications/chat-service/client.ts';
-import { chatroom } from '../../../applications/chatroom/application.ts';
 import { openChatroom } from '../../../applications/chatroom/client.ts';
-import { kv } from '../../../applications/key-value-store/application.ts';
 import { type KeyValueStore, openKeyValueStore } from '../../../applications/key-value-store/client.ts';
+import { openLocks } from '../../../applications/locks/client.ts';
 import type { Client } from '../../../client/client.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { LinkEndpoint, LinkOptions } from '../../../cluster/link-controls.ts';
@@ -13,16 +12,16 @@ import { hasCode } from '../errors.ts';
 import { creatorIn } from '../open-cluster.ts';
 import { type ScriptStore, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
+import { TypedLocks } from './typed-locks.ts';
 
 const UNREACHABLE = ['SYNOD_NO_QUORUM', 'SYNOD_TIMEOUT'];
 
 /**
- * Returns a function that starts a real cluster for a script, running the chat room, the key-value store and
- * the chat service.
+ * Returns a function that starts a real cluster for a script, running the built-in applications.
  */
 export function openChatCluster(protocol: ProtocolName): OpenChatSystem {
   return async ({ servers, ...placement }) => {
-    const application = [chatroom, kv, chatService];
+    const application = BUILT_IN_APPLICATIONS;
     return new ClusterSystem(await creatorIn(placement)({ protocol, nodes: servers, application }));
   };
 }
@@ -44,6 +43,7 @@ class ClusterSystem implements ChatSystem {
     return {
       room: openChatroom(this.#cluster, client, sender),
       store: scriptStore(openKeyValueStore(client)),
+      locks: new TypedLocks(openLocks(client), `client ${sender}`),
     };
   }
 

@@ -1,6 +1,7 @@
 import { TEXT_BYTES_MAX } from '../../../applications/chatroom/application.ts';
+import { KEY_BYTES_MAX } from '../../../client/limits.ts';
 import type { ProtocolName } from '../../../cluster/protocols.ts';
-import { bounded, command, text, wholeNumber } from '../command.ts';
+import { bounded, command, labelled, optional, quotable, text, wholeNumber } from '../command.ts';
 import { directionCommands, faultCommands } from '../fault-commands.ts';
 import type { Grammar } from '../grammar.ts';
 import { client, clientCount, StartScope, server, serverCount } from '../server-ids.ts';
@@ -12,6 +13,8 @@ export const BOMB_MESSAGES_MAX = 1_000_000;
 const SKIPPED_SLOTS_MAX = 10_000;
 
 const none = command<StartScope, ChatRun, []>;
+const lockName = bounded(quotable('name'), KEY_BYTES_MAX);
+const named = command<StartScope, ChatRun, [number, string]>;
 const one = command<StartScope, ChatRun, [number]>;
 
 /**
@@ -38,6 +41,24 @@ export function chatGrammar(
         example: '0 hello',
         details: 'Does not wait.',
         act: (run, sender, message) => run.sendMessage(sender, message),
+      }),
+      lock: named({
+        arguments: [client, lockName],
+        example: '0 import',
+        details: 'Prints name:token, or name:ERR_HELD if the lock has a holder.',
+        act: (run, id, name) => run.lock(id, name),
+      }),
+      unlock: named({
+        arguments: [client, lockName],
+        example: '0 import',
+        details: 'Prints name:ERR_NOT_HELD if client c does not hold the lock.',
+        act: (run, id, name) => run.unlock(id, name),
+      }),
+      locks: named({
+        arguments: [client, optional(labelled(lockName, 'prefix'), '')],
+        example: '0',
+        details: 'Prints "name:token holder" for each lock that is held.',
+        act: (run, id, prefix) => run.printLocks(id, prefix),
       }),
       timeBombLeader: one({
         arguments: [wholeNumber('n', 0, BOMB_MESSAGES_MAX)],

@@ -119,6 +119,21 @@ export class ChatRun implements ScenarioRun, SharedRun {
     };
   }
 
+  async lock(client: number, name: string): Promise<void> {
+    const token = await this.#orUnreachable(() => this.#member(client).locks.lock(name));
+    this.print(`${name}:${token === unreachable ? 'ERR_CONN' : (token ?? 'ERR_HELD')}`);
+  }
+
+  async unlock(client: number, name: string): Promise<void> {
+    const wasHeld = await this.#orUnreachable(() => this.#member(client).locks.unlock(name));
+    if (wasHeld !== true) this.print(`${name}:${wasHeld === unreachable ? 'ERR_CONN' : 'ERR_NOT_HELD'}`);
+  }
+
+  async printLocks(client: number, prefix: string): Promise<void> {
+    const lines = await this.#orUnreachable(() => this.#member(client).locks.list(prefix));
+    for (const line of lines === unreachable ? [`${prefix}:ERR_CONN`] : lines) this.print(line);
+  }
+
   async describe(): Promise<string> {
     return (await this.#system?.describe()) ?? 'nothing started';
   }

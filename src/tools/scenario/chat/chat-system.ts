@@ -3,11 +3,13 @@ import type { Chatroom } from '../../../applications/chatroom/client.ts';
 import type { Placement } from '../open-cluster.ts';
 import type { FaultTarget } from '../script-faults.ts';
 import type { ScriptStore } from '../shared-commands.ts';
+import type { TypedLocks } from './typed-locks.ts';
 
 /** The interface that scripts use to act as a chat room client. */
 export interface ChatMember {
   readonly room: Omit<Chatroom, keyof AsyncDisposable>;
   readonly store: ScriptStore;
+  readonly locks: TypedLocks;
 }
 
 /** The interface that scripts use to control a cluster that runs the chat room. */

@@ -1,0 +1,193 @@
+import { once } from 'node:events';
+import { expect } from 'chai';
+import { openLocks } from '../../../../src/applications/locks/client.ts';
+import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
+import { rejectionOf } from '../../../errors.ts';
+import { Service } from '../../client/watches/instances.ts';
+
+const LEASE_MS = 10_000;
+
+for (const protocol of PROTOCOL_NAMES)
+  describe(`a lock: ${protocol}`, () => {
+    async function start() {
+      const service = await Service.start(protocol);
+      const instances = [service.add(), service.add(), service.add()] as const;
+      const [anna, ben, cleo] = instances.map(({ client }) => openLocks<string>(client));
+      return Object.assign(service, { anna: anna!, ben: ben!, cleo: cleo!, annas: instances[0] });
+    }
+
+    it('goes to its waiters in order, at once, with rising tokens, and skips one that has given up', async () => {
+      await using test = await start();
+      const first = await test.drive(test.anna.acquire('import'));
+      const impatient = new AbortController();
+      const order: unknown[] = [];
+      const waits: Promise<unknown>[] = [];
+      for (const [name, locks, signal] of [
+        ['cleo', test.cleo],
+        ['gone', test.ben, impatient.signal],
+        ['ben', test.ben],
+        ['anna', test.anna],
+      ] as const) {
+        const task = async () => {
+          await using lock = await locks.acquire('import', { signal });
+          order.push([name, lock.token]);
+        };
+        waits.push(task().catch(({ code }) => order.push(code)));
+        await test.wait(50);
+      }
+      impatient.abort();
+      await test.wait(3 * LEASE_MS);
+      expect(first.signal.aborted).to.equal(false);
+      await test.drive(Promise.all([first.release(), ...waits]), 100);
+      expect(order).to.deep.equal(['SYNOD_GIVEN_UP', ['cleo', 2], ['ben', 3], ['anna', 4]]);
+      expect(first.signal.reason).to.include({ code: 'SYNOD_LOCK_LOST' });
+    });
+
+    it('can be tried without waiting, and is independent of locks with similar names', async () => {
+      await using test = await start();
+      const lock = await test.drive(test.anna.tryAcquire('a'));
+      expect(await test.drive(test.ben.tryAcquire('a'), 50)).to.equal(undefined);
+      expect(await test.drive(test.ben.tryAcquire('a/b'))).to.include({ name: 'a/b' });
+      await test.drive(lock!.release());
+      expect(await test.drive(test.ben.holder('a'))).to.equal(undefined);
+    });
+
+    it('is free for the first try after its holder has died, even under a new leader', async () => {
+      await using test = await start();
+      await test.drive(test.anna.acquire('nightly'));
+      await test.drive(test.annas.client.idle());
+      test.annas.isCutOff = true;
+      await test.wait(500);
+      await test.drive(test.cluster.crash(await test.leader()));
+      await test.wait(LEASE_MS + 500);
+      expect(await test.drive(test.ben.tryAcquire('nightly'))).to.include({ token: 2 });
+    });
+
+    it('passes from a holder that is cut off within the lease, after its signal is aborted', async () => {
+      await using test = await start();
+      const lock = await test.drive(test.anna.acquire('import'));
+      const { signal } = lock;
+      const next = test.ben.acquire('import').then(() => signal.reason);
+      await test.wait(LEASE_MS);
+      test.annas.isCutOff = true;
+      expect(await test.drive(next, LEASE_MS + 100)).to.include({ code: 'SYNOD_LOCK_LOST' });
+    });
+
+    it('stays with its holder across elections and an outage of half its lease', async () => {
+      await using test = await start();
+      const { cluster, drive } = test;
+      const lock = await drive(test.anna.acquire('import'));
+      const waiting = test.ben.acquire('import').then(
+        () => 'granted',
+        () => {},
+      );
+      for (const offsetMs of [0, 900, 2400]) {
+        await test.wait(offsetMs);
+        const down = [await test.leader(), ((await test.leader()) + 1) % 3];
+        for (const node of down) await drive(cluster.crash(node));
+        await test.wait(LEASE_MS / 2);
+        await drive(Promise.all(down.map((node) => cluster.restart(node))));
+        await test.wait(LEASE_MS);
+      }
+      expect([lock.signal.aborted, await Promise.race([waiting, 'waiting'])]).to.deep.equal([
+        false,
+        'waiting',
+      ]);
+    });
+
+    it('runs a task on one instance, again after a loss, and passes on at once when the client closes', async () => {
+      await using test = await start();
+      const log: string[] = [];
+      const runs = (['anna', 'ben'] as const).map((name) =>
+        test[name].whileHolding('billing', async ({ signal, token }) => {
+          log.push(`${name} ${token}`);
+          await once(signal, 'abort');
+          log.push(`${name} stops`);
+          throw signal.reason;
+        }),
+      );
+      await test.wait(1000);
+      test.annas.isCutOff = true;
+      await test.wait(LEASE_MS + 100);
+      test.annas.isCutOff = false;
+      await test.wait(LEASE_MS);
+      await test.drive(test.instances[1]!.client.close());
+      await test.wait(50);
+      expect(log).to.deep.equal(['anna 1', 'anna stops', 'ben 2', 'ben stops', 'anna 3']);
+      expect(await runs[1]).to.equal(undefined);
+    });
+
+    it('shows its holder with a value, and a watcher alone notices that the holder has died', async () => {
+      await using test = await start();
+      await test.drive(test.anna.acquire('instances/anna', { value: 'host0:80' }));
+      await test.drive(test.ben.acquire('other'));
+      const holder = { token: 1, value: 'host0:80' };
+      const entries = new Map([['instances/anna', holder]]);
+      expect(await test.drive(test.cleo.holders('instances/'))).to.deep.equal(entries);
+      await test.drive(test.instances[1]!.client.close());
+      await using watch = test.cleo.watch('instances/');
+      expect((await test.drive(watch.next())).value).to.deep.include({ entries });
+      test.annas.isCutOff = true;
+      expect((await test.drive(watch.next(), LEASE_MS + 100)).value).to.include({
+        type: 'delete',
+        key: 'instances/anna',
+      });
+    });
+  });
+
+describe('`whileHolding`', () => {
+  it('settles like its task, and releases the lock', async () => {
+    await using service = await Service.start('raft');
+    const locks = openLocks(service.add().client);
+    expect(await service.drive(locks.whileHolding('a', ({ token }) => token))).to.equal(1);
+    const failure = new Error('broken');
+    expect(await rejectionOf(service.drive(locks.whileHolding('a', () => Promise.reject(failure))))).to.equal(
+      failure,
+    );
+    expect(await service.drive(locks.holder('a'))).to.equal(undefined);
+  });
+
+  it('keeps the lock until a stopped task has ended', async () => {
+    await using service = await Service.start('raft');
+    const locks = openLocks(service.add().client);
+    const stop = new AbortController();
+    const cleanup = Promise.withResolvers<void>();
+    const run = locks.whileHolding('a', ({ signal }) => once(signal, 'abort').then(() => cleanup.promise), {
+      signal: stop.signal,
+    });
+    await service.wait(100);
+    stop.abort();
+    await service.wait(2 * LEASE_MS);
+    expect(await service.drive(locks.tryAcquire('a'))).to.equal(undefined);
+    cleanup.resolve();
+    expect(await service.drive(run)).to.equal(undefined);
+    expect(await service.drive(locks.tryAcquire('a'))).to.include({ token: 2 });
+  });
+
+  it('leaves the lock to expire if the task ignores a close', async () => {
+    await using service = await Service.start('raft');
+    const { client } = service.add();
+    const other = openLocks(service.add().client);
+    void openLocks(client).whileHolding('a', () => new Promise(() => {}));
+    await service.wait(100);
+    await service.drive(client.close(), 1100);
+    expect(await service.drive(other.tryAcquire('a'))).to.equal(undefined);
+    await service.drive(other.acquire('a'), LEASE_MS);
+  });
+});
+
+describe('the arguments of a lock', () => {
+  it('are checked before anything is sent', async () => {
+    await using service = await Service.start('raft');
+    const locks = openLocks(service.add().client);
+    const calls = [
+      locks.acquire(''),
+      locks.acquire('x'.repeat(513)),
+      locks.acquire('a', { leaseMs: 10 }),
+      locks.acquire('a', { value: 'x'.repeat(20_000) }),
+      locks.whileHolding('a', undefined as never),
+    ];
+    for (const call of await Promise.allSettled(calls))
+      expect(call).to.have.nested.property('reason.code', 'SYNOD_BAD_OPTION');
+  });
+});
