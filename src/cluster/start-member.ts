@@ -24,6 +24,7 @@ import { MetricsServer, parseMetricsAddress } from './metrics/metrics-server.ts'
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { behindOf, stateOf } from './metrics/node-state.ts';
 import { loadPrometheus } from './metrics/prometheus.ts';
+import { checkDialable, defaultListenAddress } from './network/listen-address.ts';
 import {
   addressesOf,
   CLUSTER,
@@ -49,7 +50,10 @@ export interface MemberPlace extends NetworkOptions {
   readonly members: Members;
   /** The number of the node that runs in this process. Must be in `members`. */
   readonly node: number;
-  /** The address to listen on, as `host:port`. Defaults to the node's address in `members`. */
+  /**
+   * The address to listen on, as `host:port`. Defaults to the node's address in `members`. If that has a host
+   * name that resolves to loopback, such as 127.0.1.1 on Debian, the default is all interfaces.
+   */
   readonly listen?: string;
   /**
    * The address on which to serve `/health` and Prometheus `/metrics`: `host:port`, or a bare port on the
@@ -127,8 +131,10 @@ export async function startMember<Group extends AnyCluster>(
   const address = addresses[name];
   if (address === undefined)
     throw new BadOptionError('node', node, `one of members (${Object.keys(addresses)})`);
-  const listen = options.listen ?? address;
-  if (options.listen !== undefined && (options.transport !== undefined || parseAddress(listen) === undefined))
+  const isDirect = options.transport === undefined;
+  if (isDirect) checkDialable(addresses);
+  const listen = options.listen ?? (isDirect ? await defaultListenAddress(name, addresses) : address);
+  if (options.listen !== undefined && (!isDirect || parseAddress(listen) === undefined))
     throw new BadOptionError('listen', listen, '`host:port`, or omitted with NATS');
   const transport = transportOf(options, [...Object.values(addresses), listen]);
   const clients = clientsOfThisProcess();

@@ -4,12 +4,11 @@
  * certificates, no further network may be exposed, so the master replaces the name with its IP address.
  */
 import { lookup } from 'node:dns/promises';
-import { isIPv6 } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { parseAddress } from '../../../actors/network/tls/credentials.ts';
+import { allInterfacesAt, ownIps } from '../network/listen-address.ts';
 import { LOOPBACK } from '../network/network-options.ts';
 import { UnknownHostError } from './errors.ts';
-import { addressOn, type TestbedHost } from './testbed.ts';
+import type { TestbedHost } from './testbed.ts';
 
 /**
  * Returns, for each host, the name or IP address at which its nodes are dialed.
@@ -36,8 +35,5 @@ async function dialedNameOf(name: string, hasTls: boolean): Promise<string> {
 export function listenAddressFor(address: string, hasTls: boolean): string {
   const { host, port } = parseAddress(address)!;
   if (!hasTls || LOOPBACK.test(host)) return address;
-  const own = Object.values(networkInterfaces()).flatMap((list = []) => list.map((found) => found.address));
-  if (own.includes(host)) return address;
-  // A listener on `::` also accepts IPv4.
-  return addressOn(own.some(isIPv6) ? '::' : '0.0.0.0', port);
+  return ownIps().includes(host) ? address : allInterfacesAt(port);
 }

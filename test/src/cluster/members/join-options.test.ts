@@ -29,6 +29,17 @@ describe('the members option', () => {
       .that.matches(/number of members.* 2 to 33/);
   });
 
+  for (const address of ['0.0.0.0:7400', '[::]:7400', '[0:0::0]:7400', '[::ffff:0.0.0.0]:7400', '0:7400'])
+    it(`is rejected if it has the address ${address}, which no peer can dial`, async () => {
+      const options = { protocol: 'raft', node: 0, application: kv, dataDir: 'nowhere' } as const;
+      const members = { 0: '127.0.0.1:7400', 1: address };
+      const error = await joinCluster({ ...options, members }).catch((error: unknown) => error);
+      expect(error).to.have.property('code', 'SYNOD_BAD_OPTION');
+      expect(error)
+        .to.have.property('message')
+        .that.matches(/node 1 .* all interfaces.*--listen/);
+    });
+
   it('is rejected if a node number occurs twice', async () => {
     const transport = nats({ servers: '127.0.0.1:0' });
     const options = { protocol: 'raft', node: 0, application: kv, dataDir: 'nowhere', transport } as const;
