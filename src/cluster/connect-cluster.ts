@@ -146,7 +146,7 @@ export async function connectAny(
     group.onWarning?.(asWarning(error));
   };
   const world = { clock: realClock, random: seededRandom(freshSeed()) };
-  const { found, isReached, failures } = await locate(
+  const { found, reachedAt, isReached, failures } = await locate(
     {
       cluster,
       addresses: given,
@@ -177,11 +177,25 @@ export async function connectAny(
   const hostOptions = { cluster, addresses, clients, world, located, followsRestore };
   const host = new MemberHost({
     ...hostOptions,
+    seeds: given,
+    reachedAt,
     threads: undefined,
     openTransport: (warn) => openTransport(transport, world, warn),
   });
   const connected = clusterOf(protocol, host, group);
-  if (!needsNoMajority) return startWithin(connected, timeoutMs);
+  if (!needsNoMajority) return startWithin(connected, timeoutMs, undefined, () => unreachedNodesOf(host));
   await NodeGroup.reach(connected);
   return connected;
+}
+
+/** Names the addresses that have failed. The caller may not know them, because the nodes have announced them. */
+function unreachedNodesOf(host: MemberHost): Error | undefined {
+  const failures = host.nodes.flatMap((node) => {
+    const reason = host.whyDown(node);
+    return reason === undefined ? [] : `node ${node}: ${reason}`;
+  });
+  if (failures.length === 0) return undefined;
+  return new Error(
+    `${failures.join('; ')}. If these nodes are running, list an address for each that this process can reach`,
+  );
 }

@@ -1,6 +1,6 @@
 import type { Clock, Random } from '../../core/world.ts';
 import { Dialer } from '../../network/dialer.ts';
-import { ANY_NODE, type Welcome } from '../../network/handshake.ts';
+import { type Addresses, ANY_NODE, type Welcome } from '../../network/handshake.ts';
 import { differenceOf, isSameCluster } from '../../network/identity/roster.ts';
 import type { Transport } from '../../network/transports/transport.ts';
 import { PeerRefusedError } from '../../support/errors.ts';
@@ -26,6 +26,8 @@ export interface LocateOptions {
 
 export interface Located {
   readonly found: Welcome | undefined;
+  /** The addresses at which the nodes of that cluster responded. They can differ from the announced ones. */
+  readonly reachedAt: Addresses;
   /** Whether any node responded. */
   readonly isReached: boolean;
   /** The addresses that failed, each as `host:port: reason`. */
@@ -66,8 +68,11 @@ export function locate(
         failure ? [`${address}: ${failure}`] : [],
       );
       close();
-      for (const [address, { node, standing }] of responses)
-        if (found !== undefined && !isSameCluster(found.standing.roster, standing.roster))
+      const reachedAt: Record<string, string> = {};
+      for (const [address, { node, standing }] of responses) {
+        if (found === undefined) break;
+        if (isSameCluster(found.standing.roster, standing.roster)) reachedAt[node] ??= address;
+        else
           warn(
             new PeerRefusedError(
               `node ${node}`,
@@ -75,7 +80,8 @@ export function locate(
               `it belongs to another cluster: ${differenceOf(found.standing.roster, standing.roster)}`,
             ),
           );
-      resolve({ found, isReached: responses.size > 0, failures });
+      }
+      resolve({ found, reachedAt, isReached: responses.size > 0, failures });
     };
     const endIfDecided = (): void => {
       const areAllTried = [...dialers.values()].every(({ isUp, failure }) => isUp || failure !== undefined);

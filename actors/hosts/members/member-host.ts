@@ -12,9 +12,9 @@ import type { Transport } from '../../network/transports/transport.ts';
 import { freshId } from '../../platform/real-time.ts';
 import { NoSuchNodeError, NotHereError, type SynodError } from '../../support/errors.ts';
 import type { ThreadHost } from '../threads/thread-host.ts';
-import { RemoteNodes } from './remote-nodes.ts';
+import { RemoteNodes, type RemoteNodesOptions } from './remote-nodes.ts';
 
-export interface MemberHostOptions {
+export interface MemberHostOptions extends Pick<RemoteNodesOptions, 'seeds' | 'reachedAt'> {
   readonly cluster: string;
   /** The addresses of all nodes, including the local one. */
   readonly addresses: Addresses;

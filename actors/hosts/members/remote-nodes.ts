@@ -4,7 +4,7 @@ import type { Clock, Random } from '../../core/world.ts';
 import { packFrames, unpackFrame } from '../../encoding/codec.ts';
 import { ClusterPin } from '../../network/cluster-pin.ts';
 import { Dialer, type Objection } from '../../network/dialer.ts';
-import type { Addresses, Hello, Welcome } from '../../network/handshake.ts';
+import { type Addresses, ANY_NODE, type Hello, type Welcome } from '../../network/handshake.ts';
 import { ClusterChangedError, ClusterRestoredError } from '../../network/identity/errors.ts';
 import { sortedNames } from '../../network/identity/roster.ts';
 import type { Transport } from '../../network/transports/transport.ts';
@@ -13,6 +13,10 @@ import { NotReachedError, type SynodError } from '../../support/errors.ts';
 export interface RemoteNodesOptions {
   readonly cluster: string;
   readonly addresses: Addresses;
+  /** The addresses that the user has given. Each may lead to any node, for example through a forwarded port. */
+  readonly seeds?: readonly string[];
+  /** The addresses at which nodes have already responded. */
+  readonly reachedAt?: Addresses;
   /** The name of the clients of this process. */
   readonly clients: string;
   /** The local node, if any. */
@@ -28,7 +32,11 @@ export class RemoteNodes {
   readonly #world: { readonly clock: Clock; readonly random: Random };
   readonly #handlers: () => HostHandlers;
   readonly #addresses: Map<string, string>;
+  /** Where each node last responded. It is dialed first, because an announced address may work only for other nodes. */
+  readonly #reachedAt: Map<string, string>;
   readonly #dialers = new Map<string, Dialer>();
+  /** The running attempts to find out which node is at a seed address. */
+  readonly #probes = new Map<string, Dialer>();
   /** The addresses that each node last announced. Nodes can disagree for a while after an address change. */
   readonly #announced = new Map<string, Addresses>();
   readonly #removed = new Set<string>();
@@ -49,6 +57,7 @@ export class RemoteNodes {
     this.#world = world;
     this.#handlers = handlers;
     this.#addresses = new Map(Object.entries(options.addresses));
+    this.#reachedAt = new Map(Object.entries(options.reachedAt ?? {}));
   }
 
   /** The known nodes in numeric order, including the local one. */
@@ -110,6 +119,7 @@ export class RemoteNodes {
   /** Connects immediately to a node that has just started at this address. */
   reach(node: string, address: string): void {
     this.#addresses.set(node, address);
+    this.#reachedAt.delete(node);
     this.#connect(node);
     this.#dialers.get(node)?.retryNow();
   }
@@ -125,7 +135,7 @@ export class RemoteNodes {
 
   close(): void {
     this.#isClosed = true;
-    for (const dialer of this.#dialers.values()) dialer.close();
+    for (const dialer of [...this.#dialers.values(), ...this.#probes.values()]) dialer.close();
     this.#transport?.close();
   }
 
@@ -135,16 +145,19 @@ export class RemoteNodes {
     const firstAddress = this.#addresses.get(node);
     const dialer: Dialer = new Dialer(node, this.#world, this.#transport!, {
       addresses: () => [
+        this.#reachedAt.get(node),
         this.#addresses.get(node) ?? firstAddress,
         ...Array.from(this.#announced.values(), (addresses) => addresses[node]),
         this.#options.addresses[node],
       ],
       hello: () => this.#hello(node),
       objection: (welcome) => this.#checkCluster(welcome, dialer.address) ?? this.#checkRemoval(welcome),
+      failed: () => this.#probeSeeds(),
       frame: (frame) => {
         if (this.#dialers.get(node) === dialer) this.#receive(frame, node);
       },
       up: (welcome) => {
+        this.#reachedAt.set(node, dialer.address);
         if (!this.#addresses.has(node)) this.#addresses.set(node, dialer.address);
         this.#learn(welcome);
         this.#handlers().started?.(node);
@@ -161,6 +174,44 @@ export class RemoteNodes {
       warn: (error) => this.#handlers().warn(error),
     });
     this.#dialers.set(node, dialer);
+  }
+
+  /** Looks for unreachable nodes at the seed addresses that are not in use. A node may have been down during discovery. */
+  #probeSeeds(): void {
+    const connected = [...this.#dialers.values()].filter(({ isUp }) => isUp).map(({ address }) => address);
+    const inUse = new Set([...connected, ...this.#addresses.values(), ...this.#probes.keys()]);
+    for (const seed of new Set(this.#options.seeds).difference(inUse)) this.#probe(seed);
+  }
+
+  /** Makes one attempt to connect to whichever node is at an address. */
+  #probe(address: string): void {
+    const finish = (): void => {
+      probe.close();
+      this.#probes.delete(address);
+    };
+    const probe: Dialer = new Dialer(ANY_NODE, this.#world, this.#transport!, {
+      addresses: () => [address],
+      // A node keeps one connection for each name, so the clients' own name would disconnect them.
+      hello: () => ({ ...this.#hello(ANY_NODE), from: `${this.#options.clients}-probe` }),
+      objection: () => undefined,
+      failed: finish,
+      frame: () => {},
+      up: (welcome) => {
+        finish();
+        this.#noteFound(welcome, address);
+      },
+      updated: () => {},
+      down: () => {},
+      warn: () => {},
+    });
+    this.#probes.set(address, probe);
+  }
+
+  #noteFound({ node, standing }: Welcome, address: string): void {
+    if (this.isUp(node) || this.#reachedAt.get(node) === address) return;
+    if (this.pin.differenceTo(standing) !== undefined && !this.pin.isSuccessor(standing)) return;
+    this.#reachedAt.set(node, address);
+    this.#dialers.get(node)?.retryNow();
   }
 
   #disconnect(node: string): void {
