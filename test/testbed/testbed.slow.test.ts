@@ -87,8 +87,8 @@ describe('a testbed with SSH and the packed package', () => {
   }
 
   /** Starts a prompt, and resolves when its nodes are running. */
-  async function prompt(on = THREE) {
-    const master = start('start --protocol raft', on);
+  async function prompt(on = THREE, ...more: string[]) {
+    const master = start('start --protocol raft', on, ...more);
     const exit = ended(master);
     let printed = '';
     for (const stream of [master.stdout!, master.stderr!])
@@ -224,6 +224,28 @@ describe('a testbed with SSH and the packed package', () => {
         master.kill(signal);
         await until(() => counts().every((count) => count === 0));
       });
+  });
+
+  it("ends a run without ending the user's own login, if SSH shares connections", async () => {
+    const via = `ssh -o ControlMaster=auto -o ControlPath=${join(folder(), 'shared')}`;
+    // Behind `env`, the master cannot keep SSH from sharing its connection.
+    for (const command of [via, `env ${via}`]) {
+      const { master, exit } = await prompt('host0', '--via', command);
+      const terminal = hosts.start([...via.split(' '), 'host0', 'cat'], project());
+      const terminalExit = ended(terminal);
+      let echoed = '';
+      terminal.stdout!.on('data', (text) => {
+        echoed += text;
+      });
+      terminal.stdin!.write('before\n');
+      await until(() => echoed.includes('before'));
+      master.stdin!.end();
+      const { status } = await exit;
+      terminal.stdin!.end('after\n');
+      expect((await terminalExit).stdout).to.include('after');
+      expect(status).to.equal(0);
+      await until(() => hosts.leftBehind.length === 0);
+    }
   });
 
   describe('synod bench', () => {

@@ -13,6 +13,17 @@ export class LoginFailedError extends SynodError {
   }
 }
 
+/** A host or its gateway has closed the connection before the watchdog started. Another attempt may succeed. */
+export class LoginDroppedError extends SynodError {
+  constructor(host: string, reason: string, command: string) {
+    super(
+      'SYNOD_LOGIN_FAILED',
+      `cannot log in to ${host}, because the connection keeps being dropped: ${reason}. Check that \`${command} true\` works, ` +
+        'and that the host and its gateway allow enough connections (MaxStartups in sshd_config)',
+    );
+  }
+}
+
 /** A host has no address at which the master and the other hosts could reach its nodes. */
 export class UnknownHostError extends SynodError {
   constructor(host: string, reason: string) {

@@ -1,4 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { basename } from 'node:path';
 import { threadFile } from '../../../actors/platform/worker-threads.ts';
 import { isTypeScript } from '../../../actors/support/module-files.ts';
 import { posixQuoted } from '../../support/text.ts';
@@ -22,6 +23,14 @@ export function executable(): string {
 }
 
 /**
+ * Returns whether the process of a login command may carry the user's other logins, as an SSH client with `ControlMaster`
+ * does. {@link spawnWatchdog} can rule that out only if it runs `ssh` itself, and `-M` does not override its option.
+ */
+export function mayBeShared([program, ...options]: readonly string[]): boolean {
+  return basename(program!, '.exe') !== 'ssh' || options.some((option) => /^-\w*M/.test(option));
+}
+
+/**
  * Starts `synod watchdog`.
  * @param login The command that runs a program on another machine, or undefined for this one.
  */
@@ -29,8 +38,12 @@ export function spawnWatchdog(login: readonly string[] | undefined): ChildProces
   const main = executable();
   const synod = [...(isTypeScript(main) ? inheritedOptions() : []), main];
   if (login === undefined) return spawn(process.execPath, [...synod, 'watchdog']);
+  // SSH still uses a shared connection that the user has opened.
+  const unshared = mayBeShared(login) ? [] : ['-o', 'ControlMaster=no'];
   // Without the terminal, SSH fails instead of prompting, and Ctrl-C leaves it to the master to close in order.
-  const child = spawn(login[0]!, [...login.slice(1), 'sh'], { detached: process.platform !== 'win32' });
+  const child = spawn(login[0]!, [...unshared, ...login.slice(1), 'sh'], {
+    detached: process.platform !== 'win32',
+  });
   child.stdin.write(scriptFor(synod));
   return child;
 }

@@ -37,4 +37,6 @@ export type FromWatchdog =
   | { readonly type: 'done'; readonly error?: PackedError }
   | { readonly type: 'relay'; readonly id: number; readonly message: FromNodeProcess }
   | { readonly type: 'exited'; readonly id: number; readonly how: string }
-  | { readonly type: 'output'; readonly stream: 'stdout' | 'stderr'; readonly bytes: Uint8Array };
+  | { readonly type: 'output'; readonly stream: 'stdout' | 'stderr'; readonly bytes: Uint8Array }
+  /** The last message: the watchdog has cleaned up, as the master has requested. */
+  | { readonly type: 'closed' };

@@ -8,7 +8,7 @@ import { type NetworkOptions, transportOf, warnOfInsecurity } from '../network/n
 export interface TestbedOptions {
   /**
    * The hosts, to which the nodes are dealt in turn: an array, or a list with commas. Each is written
-   * `[user@]host[:port]`. The ports of a host's nodes count from that port, by default 7400.
+   * `[user@]host[:port]`, where `user` may contain `@`. The ports of a host's nodes count from that port, by default 7400.
    */
   readonly on?: string | readonly string[] | undefined;
   /** The command that runs a program on a host, as words or as one string. Defaults to `ssh`. */
@@ -42,7 +42,7 @@ const FIRST_PORT = 7400;
 export const PORT_MAX = 65_535;
 
 /** No part begins with a hyphen or has a character that a shell interprets, so a host is safe as any command's argument. */
-const HOST = /^(\w[\w.-]*@)?(?:(\w[\w.-]*)|\[([\da-f:.]+)\])(?::(\d{1,5}))?$/i;
+const HOST = /^((?:\w[\w.-]*@)*)(?:(\w[\w.-]*)|\[([\da-f:.]+)\])(?::(\d{1,5}))?$/i;
 const WORD = /(?:[^\s'"\\]|\\.|'[^']*'|"[^"]*")+/gs;
 
 const WORDS: Rule = {

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freeAddress, releaseAddress } from '../../../actors/hosts/processes/free-address.ts';
 import { HostPortError } from '../../../actors/hosts/processes/host-errors.ts';
 import type {
@@ -10,6 +11,7 @@ import type { NodeProcessTask } from '../../../actors/hosts/processes/process-me
 import { realClock } from '../../../actors/platform/real-time.ts';
 import { ClosedError } from '../../../actors/support/errors.ts';
 import { dialedNamesOf } from './addresses.ts';
+import { LoginDroppedError } from './errors.ts';
 import { digestsOf } from './file-digests.ts';
 import { inheritedOptions } from './login.ts';
 import type { WatchdogSetup } from './messages.ts';
@@ -17,6 +19,10 @@ import { addressOn, PORT_MAX, type Testbed, type TestbedHost } from './testbed.t
 import { WatchdogLink } from './watchdog-link.ts';
 
 const SLOW_LOGIN_MS = 3000;
+/** By default, an SSH server or gateway drops connections while ten others have not logged in yet. */
+const CONCURRENT_LOGINS_MAX = 8;
+/** A dropped login is repeated after pauses that double up to `pauseMsMax`, until `totalMs` have passed. */
+const RETRY = { pauseMsMin: 250, pauseMsMax: 4000, totalMs: 20_000 };
 
 export interface WatchdogLauncherOptions extends Pick<WatchdogSetup, 'dataDir' | 'tlsFolder'> {
   /** Undefined to run all nodes on this machine. */
@@ -41,10 +47,12 @@ export class WatchdogLauncher implements Launcher {
   readonly #options: WatchdogLauncherOptions;
   /** The first one gets the next node. */
   readonly #machines: Machine[] = [];
+  /** The latest attempt of each login. The key of this machine's watchdog is undefined. */
+  readonly #linksByLogin = new Map<string | undefined, WatchdogLink>();
   readonly #linksByNode = new Map<string, WatchdogLink>();
   /** No address is used twice, because running nodes may still dial that of a removed one. */
   readonly #addresses = new Set<string>();
-  #isDisposed = false;
+  readonly #disposal = new AbortController();
 
   constructor(options: WatchdogLauncherOptions) {
     this.#options = options;
@@ -62,13 +70,18 @@ export class WatchdogLauncher implements Launcher {
     };
     if (testbed === undefined) {
       const link = new WatchdogLink('this machine');
+      this.#linksByLogin.set(undefined, link);
       this.#machines.push({ host: undefined, link });
       await link.setUp(setup);
     } else {
       const dialed = await dialedNamesOf(testbed.hosts, tlsFolder !== undefined);
-      if (this.#isDisposed) throw new ClosedError('starting nodes');
       const hosts = testbed.hosts.map((host, index) => ({ ...host, dialed: dialed[index]! }));
-      await Promise.all(hosts.map((host) => this.#logIn(host, testbed, setup)));
+      const waiting = new Map(hosts.map((host) => [host.login, host])).values();
+      const logInToWaiting = async (): Promise<void> => {
+        for (const host of waiting) await this.#logIn(host, testbed, setup);
+      };
+      await Promise.all(Array.from({ length: CONCURRENT_LOGINS_MAX }, logInToWaiting));
+      for (const host of hosts) this.#machines.push({ host, link: this.#linksByLogin.get(host.login)! });
     }
   }
 
@@ -89,23 +102,40 @@ export class WatchdogLauncher implements Launcher {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#isDisposed = true;
-    await Promise.all(this.#machines.map(({ link }) => link[Symbol.asyncDispose]()));
+    this.#disposal.abort();
+    await Promise.all(this.#linksByLogin.values().map((link) => link[Symbol.asyncDispose]()));
     if (this.#options.testbed === undefined) for (const address of this.#addresses) releaseAddress(address);
   }
 
-  async #logIn(host: DialedHost, { via, note }: Testbed, setup: WatchdogSetup): Promise<void> {
-    const { name, login } = host;
-    const shared = this.#machines.find((other) => other.host?.login === login)?.link;
-    const link = shared ?? new WatchdogLink(name, [...via, login]);
-    this.#machines.push({ host, link });
-    if (shared !== undefined) return;
-    const cancel = realClock.after(SLOW_LOGIN_MS, () => note?.(`waiting for the watchdog on ${name}`));
+  async #logIn(host: TestbedHost, { via, note }: Testbed, setup: WatchdogSetup): Promise<void> {
+    const cancel = realClock.after(SLOW_LOGIN_MS, () => note?.(`waiting for the watchdog on ${host.name}`));
     try {
-      await link.setUp(setup);
+      await this.#startWatchdog(host, via, setup);
     } finally {
       cancel();
     }
+  }
+
+  /** Repeats only a login that was dropped. Repeated failures to authenticate could lock the user out. */
+  async #startWatchdog(
+    { name, login }: TestbedHost,
+    via: readonly string[],
+    setup: WatchdogSetup,
+  ): Promise<void> {
+    const { signal } = this.#disposal;
+    const deadlineMs = realClock.now() + RETRY.totalMs;
+    for (let pauseMs = RETRY.pauseMsMin; !signal.aborted; pauseMs = Math.min(2 * pauseMs, RETRY.pauseMsMax)) {
+      const link = new WatchdogLink(name, [...via, login]);
+      this.#linksByLogin.set(login, link);
+      try {
+        return await link.setUp(setup);
+      } catch (error) {
+        if (!(error instanceof LoginDroppedError) || realClock.now() >= deadlineMs) throw error;
+      }
+      // The jitter separates logins that were dropped together. Disposal ends the pause, and then the loop.
+      await sleep(pauseMs * (0.5 + Math.random() / 2), undefined, { signal }).catch(() => {});
+    }
+    throw new ClosedError('starting nodes');
   }
 
   /** Skips the machines that are lost, so that a new node can replace one of theirs. */

@@ -10,8 +10,14 @@ import { ClosedError } from '../../../actors/support/errors.ts';
 import { shellQuoted } from '../../support/text.ts';
 import { versionOfPackage } from '../../support/version.ts';
 import { ControlChannel } from './control-channel.ts';
-import { HostDiffersError, HostLostError, LoginFailedError, NotInstalledError } from './errors.ts';
-import { LOGGED_IN, spawnWatchdog } from './login.ts';
+import {
+  HostDiffersError,
+  HostLostError,
+  LoginDroppedError,
+  LoginFailedError,
+  NotInstalledError,
+} from './errors.ts';
+import { LOGGED_IN, mayBeShared, spawnWatchdog } from './login.ts';
 import { type FromWatchdog, GREETING, type ToWatchdog, type WatchdogSetup } from './messages.ts';
 import { endOf } from './process-end.ts';
 
@@ -19,6 +25,14 @@ const GREETING_MS_MAX = 30_000;
 /** How much of a command's own output is kept to explain its failure. */
 const KEPT = { lines: 40, characters: 300 };
 const ERROR_LINE = /^(?:\w*Error\b|error:|synod:)/;
+/** The exit status with which SSH reports its own failure, instead of the status of the remote command. */
+const SSH_FAILED = 255;
+/** How SSH reports a connection that the other side has dropped. */
+const DROPPED =
+  /_exchange_identification|banner exchange|connection (?:to \S+ )?(?:closed|reset)|broken pipe|master failed/i;
+/** Failures that another attempt would only repeat. Through a gateway, SSH also reports a dropped connection after them. */
+const REJECTED =
+  /permission denied \(|authentication failures|host key verification failed|open failed|could not resolve|connection refused/i;
 
 type State =
   { readonly name: 'loggingIn' | 'starting' | 'running' } | { readonly name: 'ended'; readonly error: Error };
@@ -29,7 +43,8 @@ export class WatchdogLink implements AsyncDisposable {
   readonly #login: readonly string[] | undefined;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #channel: ControlChannel<FromWatchdog, ToWatchdog>;
-  readonly #exited: Promise<void>;
+  /** Resolves when the command has exited, or has been left to the user's other logins. */
+  readonly #released = deferred();
   readonly #cancelLimit: Cancel;
   readonly #greeted = deferred();
   readonly #requests: Deferred<void>[] = [];
@@ -50,12 +65,11 @@ export class WatchdogLink implements AsyncDisposable {
       broken: (problem) => this.#end(new HostLostError(host, problem)),
     });
     createInterface({ input: this.#child.stderr }).on('line', (line) => this.#keep(line));
-    this.#exited = endOf(this.#child).then((how) =>
-      this.#end(this.#errorOf(this.#lastWords ?? `its command ${how}`)),
-    );
-    this.#cancelLimit = realClock.after(GREETING_MS_MAX, () =>
-      this.#end(this.#errorOf(`there was no response within ${GREETING_MS_MAX / 1000} s`)),
-    );
+    void endOf(this.#child).then((how) => {
+      this.#end(this.#errorOfExit(this.#lastWords ?? `its command ${how}`));
+      this.#released.resolve();
+    });
+    this.#cancelLimit = realClock.after(GREETING_MS_MAX, () => this.#end(this.#errorOfSilence()));
   }
 
   get isRunning(): boolean {
@@ -88,7 +102,7 @@ export class WatchdogLink implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.isRunning) this.#channel.send({ type: 'close' });
     else this.#end(new ClosedError('starting nodes'));
-    await this.#exited;
+    await this.#released.promise;
   }
 
   async #request(message: ToWatchdog): Promise<void> {
@@ -114,6 +128,10 @@ export class WatchdogLink implements AsyncDisposable {
         return;
       case 'output':
         process[message.stream].write(message.bytes);
+        return;
+      case 'closed':
+        // A shared command exits only after the user's last login.
+        if (this.#mayBeShared) this.#end(new ClosedError('running nodes'));
         return;
       default:
         message satisfies never;
@@ -163,11 +181,39 @@ export class WatchdogLink implements AsyncDisposable {
     return line?.replace(/^synod: |\.$/g, '');
   }
 
-  #errorOf(reason: string): Error {
+  get #mayBeShared(): boolean {
+    return this.#login !== undefined && this.#state.name !== 'loggingIn' && mayBeShared(this.#login);
+  }
+
+  get #command(): string {
+    return this.#login!.map(shellQuoted).join(' ');
+  }
+
+  /** Whether the login command has failed, and not the program that it has started on the host. */
+  get #hasLoginFailed(): boolean {
+    if (this.#login === undefined) return false;
+    if (this.#state.name === 'loggingIn') return true;
+    const { exitCode, signalCode } = this.#child;
+    return exitCode === SSH_FAILED || signalCode !== null || DROPPED.test(this.#lastLines.at(-1) ?? '');
+  }
+
+  #errorOfLogin(reason: string): Error {
+    const rejection = this.#lastLines.findLast((line) => REJECTED.test(line))?.replace(/\.$/, '');
+    const isDropped = rejection === undefined && this.#lastLines.some((line) => DROPPED.test(line));
+    if (isDropped) return new LoginDroppedError(this.#host, reason, this.#command);
+    return new LoginFailedError(this.#host, rejection ?? reason, this.#command);
+  }
+
+  #errorOfSilence(): Error {
+    const limit = `within ${GREETING_MS_MAX / 1000} s`;
+    if (this.#state.name !== 'loggingIn') return new HostLostError(this.#host, `has not started ${limit}`);
+    return new LoginFailedError(this.#host, `there was no response ${limit}`, this.#command);
+  }
+
+  #errorOfExit(reason: string): Error {
     const host = this.#host;
-    if (this.#state.name === 'loggingIn')
-      return new LoginFailedError(host, reason, this.#login!.map(shellQuoted).join(' '));
     if (this.isRunning) return new HostLostError(host, `has ended (${reason})`);
+    if (this.#hasLoginFailed) return this.#errorOfLogin(reason);
     if (reason.includes("unknown command 'watchdog'"))
       return new HostDiffersError(
         `${host} has an older version of Synod than the master, without a watchdog`,
@@ -177,12 +223,16 @@ export class WatchdogLink implements AsyncDisposable {
 
   #end(error: Error): void {
     if (this.#state.name === 'ended') return;
+    const isSpared = this.#mayBeShared;
     this.#state = { name: 'ended', error };
     this.#cancelLimit();
     this.#channel.close();
     // A watchdog that still runs cleans up at the end of its input.
     for (const stream of this.#child.stdio) stream?.destroy();
-    this.#child.kill('SIGKILL');
+    if (isSpared) {
+      this.#child.unref();
+      this.#released.resolve();
+    } else this.#child.kill('SIGKILL');
     for (const request of [this.#greeted, ...this.#requests.splice(0)]) request.reject(error);
     for (const handlers of this.#processes.values()) handlers.lost(error);
     this.#processes.clear();

@@ -63,6 +63,7 @@ export class WatchdogProcess {
     for (const { child } of this.#nodes.values()) child.kill('SIGKILL');
     await Promise.all([this.#requests, ...Array.from(this.#nodes.values(), ({ ended }) => ended)]);
     await this.#folder?.[Symbol.asyncDispose]();
+    if (problem === undefined) this.#channel.send({ type: 'closed' });
     this.#channel.close();
     return problem;
   }

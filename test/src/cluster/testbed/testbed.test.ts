@@ -25,6 +25,12 @@ describe('the options of a testbed', () => {
     ]);
   });
 
+  it('accept a user name with a domain', () => {
+    expect(testbedOf({ on: 'ann@example.org@host1:7500', tls })?.hosts).to.deep.equal([
+      { name: 'host1', login: 'ann@example.org@host1', firstPort: 7500 },
+    ]);
+  });
+
   for (const on of [
     '-oProxyCommand=x',
     'a,,b',
@@ -32,6 +38,7 @@ describe('the options of a testbed', () => {
     '$(a)',
     '-l@a',
     'ann@-a',
+    'ann@@a',
     'a:0',
     'a:65536',
     'a b',
