@@ -9,7 +9,7 @@ import { CLIENT_OPTIONS } from '../../client/client-options.ts';
 import { LatestSlots } from '../../client/transactions/commit-session.ts';
 import { checkKey } from '../../client/transactions/transaction.ts';
 import { TransactionClient } from '../../client/transactions/transaction-client.ts';
-import { BadOptionError, GivenUpError, NoLeaderError, TimeoutError } from '../../errors.ts';
+import { BadOptionError, GivenUpError, NoLeaderError, TimeoutError, UnsupportedError } from '../../errors.ts';
 import { ABORTED, CHANGE_MS_MAX, CHANGE_OPTIONS, type ChangeOptions } from '../membership/membership.ts';
 import { NodeGroup, type NodeGroupOptions } from '../node-group.ts';
 import { QuiescenceCheck, quiescenceOf, replicatedQuiescenceOf } from '../quiescence.ts';
@@ -128,6 +128,7 @@ export class TransactionCluster extends NodeGroup {
    * @throws TimeoutError, NoLeaderError or GivenUpError if the call does not complete. The node then exists,
    * and becomes a follower as soon as it can.
    * @throws BadOptionError if the coordinator is replicated, because its membership is fixed.
+   * @throws UnsupportedError if the cluster comes from `joinCluster` or `connectCluster`, for the same reason.
    */
   addNode(options: ChangeOptions = {}): Promise<number> {
     return this.calls.run('adding a node', async () => {
@@ -137,6 +138,13 @@ export class TransactionCluster extends NodeGroup {
         const expected = "'single' to add nodes (a replicated coordinator has fixed members)";
         throw new BadOptionError('coordinator', this.coordinator, expected);
       }
+      if (this.host.own !== undefined)
+        throw new UnsupportedError(
+          'adding a node to a cluster on several hosts',
+          this.protocol,
+          'each node has stored the members at its first start, and they are fixed. Start a new cluster with all nodes ' +
+            'and copy the data to it, or try `add` with `npx synod start --protocol 2pc`',
+        );
       // Never reuse a node number.
       const known = [...this.host.nodes, ...this.host.removedNodes].map(Number);
       this.#highest = Math.max(this.#highest, ...known) + 1;

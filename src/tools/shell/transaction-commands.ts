@@ -16,6 +16,7 @@ import { key, prefix, value } from '../scenario/store-arguments.ts';
 import { voteDelay } from '../scenario/transactions/transaction-ids.ts';
 import { journalLine } from '../scenario/transactions/transaction-run.ts';
 import { promptFaults } from './prompt-faults.ts';
+import { isLocal } from './remedies.ts';
 import { node, requireUp, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
 import { printEntries, printEntry } from './shell-values.ts';
 
@@ -117,8 +118,9 @@ const commands: Commands<ShellScope, Session> = {
   }),
   add: plain({
     arguments: [],
+    details: 'This works only with `synod start`. A cluster that `synod serve` runs has fixed members.',
     async act({ cluster, note }) {
-      requireLeader(cluster, 'a change of followers');
+      if (isLocal(cluster)) requireLeader(cluster, 'a change of followers');
       note(`node ${await cluster.addNode()} is a voter`);
     },
   }),

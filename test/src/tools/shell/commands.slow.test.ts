@@ -187,6 +187,11 @@ describe('the commands of the table', () => {
       await runExamples(type, without(offered, 'add', 'remove', 'replace'), shell.language.names);
       for (const { name, remotely } of actions)
         if (remotely) expect(await messageOf(type(name))).to.include(remotely);
+      if (protocol === '2pc')
+        expect(await rejectionOf(type('add')))
+          .to.include({ code: 'SYNOD_UNSUPPORTED' })
+          .and.property('message')
+          .to.match(/members .* are fixed\. Start a new cluster/);
       expect(await rejectionOf(type('disconnect 0 1')))
         .to.include({ code: 'SYNOD_NOT_HERE' })
         .and.property('message')
