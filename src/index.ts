@@ -55,7 +55,13 @@ export {
 export { kv } from './applications/key-value-store/application.ts';
 export { type KeyValueStore, openKeyValueStore } from './applications/key-value-store/client.ts';
 export { type LockHolder, lockService } from './applications/locks/application.ts';
-export { type Lock, type LockOptions, type Locks, openLocks } from './applications/locks/client.ts';
+export {
+  type HeldLock,
+  type Lock,
+  type LockOptions,
+  type Locks,
+  openLocks,
+} from './applications/locks/client.ts';
 export type { ReadableTypedState, TypedState } from './applications/typed-state.ts';
 export type { Client } from './client/client.ts';
 export type { ClientOptions, ExecuteOptions, QueryOptions } from './client/client-options.ts';

@@ -31,7 +31,7 @@ export function advance(
   const isSameClock = clock === time.clock;
   const otherSlot = isSameClock ? time.otherSlot : time.slot;
   const quietMs = quietSince !== undefined && quietSince.applied >= time.slot ? quietSince.readingMs : null;
-  const countedMs = isSameClock ? time.countedMs : quietMs;
+  const countedMs = (isSameClock ? time.countedMs : null) ?? quietMs;
   // A stamp can be older than the stamps before it in the log, as when Paxos recovers the proposal of a deposed leader.
   // An interval that started at such a reading would age the keys of the other leader by time before they existed.
   if (applied < otherSlot) return { nowMs, slot, clock, otherSlot, countedMs };

@@ -18,6 +18,8 @@ export interface Feed {
   readonly entries: Queue<FeedEntry>;
   /** The number of entries that the client has acknowledged, and that precede `entries`. */
   acknowledged: number;
+  /** The number of entries that have been sent. */
+  sent: number;
   bytes: number;
   edited: number;
   /** The last poll, and the time at which it has arrived. */
@@ -81,6 +83,7 @@ export class ChangeFeeds {
       watches: new Map(),
       entries: new Queue(),
       acknowledged: 0,
+      sent: 0,
       bytes: 0,
       edited: 0,
       poll: 0,

@@ -7,6 +7,9 @@ import type { KeyRange } from './range-index.ts';
  *
  * The client polls each feed. A poll acknowledges entries, and carries the edits of the watched ranges until a response
  * acknowledges those. A replica that has no entry holds the poll, unless it is urgent.
+ *
+ * Entries are sent once, because copies would fill a slow link. Until they are acknowledged, a response only says how many were
+ * sent. It travels behind them, so if it arrives first, they are lost, and the client asks for them again.
  */
 
 export interface WatchedRange extends KeyRange {
@@ -51,6 +54,8 @@ export type PollFeed = {
   readonly edited: number;
   readonly edits: readonly WatchEdit[];
   readonly isUrgent: boolean;
+  /** Whether the entries after `received` are lost. */
+  readonly asksAgain: boolean;
 };
 
 export type FeedEntries = {
@@ -69,7 +74,12 @@ export type FeedEntries = {
 };
 
 /** The replica does not have the feed any more. */
-export type FeedLost = { readonly type: 'feedLost'; readonly feed: string };
+export type FeedLost = {
+  readonly type: 'feedLost';
+  readonly feed: string;
+  /** The applications in which the replica differs. The feed may have had wrong writes to them. */
+  readonly differsIn: readonly string[];
+};
 /** The client does not need the feed any more. */
 export type EndFeed = { readonly type: 'endFeed'; readonly feed: string };
 

@@ -1,3 +1,4 @@
+import type { Address } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import { sizeMark } from '../../shared/limits.ts';
 import { unservedBy } from '../agreement/differing-calls.ts';
@@ -19,12 +20,13 @@ export const actions = {
     if (feed === undefined && event.epoch === undefined)
       feed = feeds.create(event.from, event.feed, clock, unservedBy(context).join());
     if (feed === undefined || (event.epoch ?? feed.epoch) !== feed.epoch)
-      return [send<FeedLost>(event.from, { type: 'feedLost', feed: event.feed })];
+      return [reportLost(context, event.from, event.feed)];
     if (event.poll <= feed.poll) return [];
     feed.poll = event.poll;
     feed.polledMs = readingMs;
     feed.awaits = event.isUrgent ? 'response' : 'entries';
     feeds.acknowledge(feed, event.received);
+    if (event.asksAgain) feed.sent = feed.acknowledged;
     applyEdits(context, feed, event);
     feeds.due.add(feed);
     return answerFeeds(context);
@@ -60,8 +62,7 @@ export function answerFeeds(context: ReplicaContext): Effect[] {
     }
     feeds.due.clear();
   }
-  for (const { client, name } of feeds.lost.splice(0))
-    effects.push(send<FeedLost>(client, { type: 'feedLost', feed: name }));
+  for (const { client, name } of feeds.lost.splice(0)) effects.push(reportLost(context, client, name));
   return effects;
 }
 
@@ -77,20 +78,28 @@ function applyEdits(context: ReplicaContext, feed: Feed, { edited, edits }: Poll
   }
 }
 
+function reportLost({ node, state }: ReplicaContext, client: Address, feed: string): Effect {
+  const differsIn = state.known.names.filter((name) => state.agreement.errorOf(node, name) !== undefined);
+  return send<FeedLost>(client, { type: 'feedLost', feed, differsIn });
+}
+
 function respond({ state }: ReplicaContext, feed: Feed): Effect {
   const { client, name, poll, epoch, edited, acknowledged, entries } = feed;
   feed.awaits = 'nothing';
+  const first = Math.max(acknowledged, feed.sent);
+  const available = first === acknowledged ? entries.length : 0;
   let count = 0;
   let bytes = 0;
-  while (count < entries.length && bytes < RESPONSE_BYTES_MAX) bytes += bytesOfEntry(entries.at(count++)!);
-  const applications = count === entries.length ? state.known.names : [];
+  while (count < available && bytes < RESPONSE_BYTES_MAX) bytes += bytesOfEntry(entries.at(count++)!);
+  feed.sent = first + count;
+  const applications = feed.sent === acknowledged + entries.length ? state.known.names : [];
   return send<FeedEntries>(client, {
     type: 'feedEntries',
     feed: name,
     poll,
     epoch,
     edited,
-    first: acknowledged,
+    first,
     entries: entries.slice(0, count),
     positions: applications.map((application) => [application, state.version(application)]),
     ...sizeMark(bytes),

@@ -24,15 +24,21 @@ export interface LockOptions<Value = unknown> {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A lock that you hold. Its lease is renewed until you release it. */
-export interface Lock extends AsyncDisposable {
+/** What the task of `whileHolding` knows about its lock. */
+export interface HeldLock {
   readonly name: string;
   /** Is higher than the token of every earlier holder. Send it with your writes, and let their receiver reject lower ones. */
   readonly token: number;
   /** Is aborted before the cluster grants the lock to another holder. */
   readonly signal: AbortSignal;
+}
+
+/** A lock that you hold. Its lease is renewed until you release it. */
+export interface Lock extends HeldLock, AsyncDisposable {
   /** Aborts the signal, and passes the lock on. Never rejects: without a majority, it resolves when the lease is over. */
   release(): Promise<void>;
+  /** The same as {@link release}. */
+  close(): Promise<void>;
 }
 
 /** The locks of a cluster. Create them with {@link openLocks}. */
@@ -57,7 +63,7 @@ export interface Locks<Value = unknown> {
    */
   whileHolding<Result>(
     name: string,
-    task: (lock: Omit<Lock, 'release' | keyof AsyncDisposable>) => Result | Promise<Result>,
+    task: (lock: HeldLock) => Result | Promise<Result>,
     options?: LockOptions<Value>,
   ): Promise<Result | undefined>;
   /** Resolves with the holder of a lock, or with undefined if the lock is free. */
@@ -133,6 +139,7 @@ async function acquire(
       return lease.signal;
     },
     release,
+    close: release,
     [Symbol.asyncDispose]: release,
   };
 }

@@ -25,7 +25,7 @@ export class LockLostError extends SynodError {
       why === 'released'
         ? `the lock "${name}" was released. Acquire it again to continue`
         : `the lock "${name}" was lost, because its lease was not renewed in time. Stop its work, and acquire it again. ` +
-            'If the cluster was available, this process was blocked: raise leaseMs',
+            'If the cluster was available, this process or its network was too slow: raise leaseMs',
     );
   }
 }
@@ -105,7 +105,7 @@ export class Lease {
       signal,
     });
     let granted: AbortSignal | undefined;
-    for (;;) {
+    for (let lateGrants = 0; ;) {
       const sentMs = this.#clock.now();
       const wasGranted = granted?.aborted === true;
       const result = await this.#client
@@ -113,6 +113,8 @@ export class Lease {
         .catch(ignoreTransient(waits));
       signal.throwIfAborted();
       if (result?.token === undefined) {
+        // One operation removes a limited number of expired requests.
+        if (result?.nextExpiryInMs === 0) continue;
         if (!waits) return undefined;
         // The watch only wakes the waiter, because the request may have expired since the grant that it reports.
         if (granted === undefined || wasGranted) granted = nextGrant(grants);
@@ -121,6 +123,12 @@ export class Lease {
       } else if (this.#extend(sentMs)) {
         void this.#keepRenewing(sentMs);
         return result.token;
+      } else if (++lateGrants % 2 === 0) {
+        // The round trip is too long for this lease. Further renewals would only block the others.
+        if (!waits) throw new LockLostError(operation.name, 'expired');
+        await this.#client
+          .execute(lockService, { type: 'release', id: operation.id }, options)
+          .catch(ignoreTransient(waits));
       }
     }
   }

@@ -26,6 +26,7 @@ export class FeedLink {
   #sentEdits = 0;
   #received = 0;
   #poll = 0;
+  #outdatedPoll = 0;
   /** Whether the last poll was urgent, and has no response yet. */
   #isWaiting = false;
 
@@ -55,6 +56,15 @@ export class FeedLink {
     return this.#epoch === undefined ? undefined : epoch === this.#epoch;
   }
 
+  /** Makes {@link isOutdated} true for the responses to the polls so far. */
+  outdatePolls(): void {
+    this.#outdatedPoll = this.#poll;
+  }
+
+  isOutdated({ poll }: FeedEntries): boolean {
+    return poll <= this.#outdatedPoll;
+  }
+
   edit(edit: WatchEdit): void {
     this.#edits.push(edit);
     this.#gateway.requestFlush();
@@ -74,14 +84,18 @@ export class FeedLink {
     if (this.isWaiting && this.#backoff.retryIfDue(nowMs)) this.#send(true);
   }
 
-  poll(isUrgent: boolean): void {
+  poll(isUrgent: boolean, asksAgain = false): void {
     this.#backoff.reset(this.#gateway.clock.now());
-    this.#send(isUrgent || this.#edits.length > 0);
+    this.#send(isUrgent || this.#edits.length > 0, asksAgain);
   }
 
   receive(response: FeedEntries, deliver: (entry: FeedEntry) => void): void {
     const { poll, epoch, edited, first, entries, positions } = response;
     this.#epoch = epoch;
+    if (first > this.#received) {
+      if (poll === this.#poll) this.poll(true, true);
+      return;
+    }
     const fresh = entries.slice(this.#received - first);
     this.#received += fresh.length;
     for (const entry of fresh) deliver(entry);
@@ -98,7 +112,7 @@ export class FeedLink {
     this.#gateway.send(this.#client, this.node, message);
   }
 
-  #send(isUrgent: boolean): void {
+  #send(isUrgent: boolean, asksAgain = false): void {
     const edits = this.#edits.slice(0, POLL_EDITS_MAX);
     this.#sentEdits = this.#edited + edits.length;
     this.#isWaiting = isUrgent;
@@ -111,6 +125,7 @@ export class FeedLink {
       edited: this.#edited,
       edits,
       isUrgent,
+      asksAgain,
     };
     this.#gateway.send(this.#client, this.node, message);
   }

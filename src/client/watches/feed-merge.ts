@@ -36,6 +36,10 @@ export class FeedMerge {
     return this.#sources.size === 0 || this.#sources.values().some(({ since }) => since > this.#position!);
   }
 
+  hasFeed(feed: Feed): boolean {
+    return this.#sources.has(feed);
+  }
+
   addFeed(feed: Feed, since: number): void {
     this.#position ??= since;
     this.#sources.set(feed, { since, early: [] });

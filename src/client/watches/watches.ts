@@ -40,9 +40,11 @@ export class Watches implements GatewayUser {
 
   async *watch(range: WatchedRange, read: WatcherServices['read'], signal: AbortSignal): Watch {
     const watcher = new Watcher(range);
-    const abort = (): void => watcher.fail(abortError(`a watch of ${range.application}`, signal, false));
-    using _ = addAbortListener(signal, abort);
     const id = this.#add(watcher);
+    using _ = addAbortListener(signal, () => {
+      watcher.fail(abortError(`a watch of ${range.application}`, signal, false));
+      this.#remove(id);
+    });
     try {
       yield* watcher.events({ read, hurry: () => this.#hurry(watcher) });
     } finally {
@@ -59,11 +61,15 @@ export class Watches implements GatewayUser {
     const response = message as FeedEntries | FeedLost;
     const link = this.#links.get(node);
     if (link?.name !== response.feed) return;
+    if (response.type === 'feedEntries' && link.isOutdated(response)) return;
     const continues = response.type === 'feedEntries' && link.continues(response);
     if (this.#mayBeRestored && continues !== true) this.clusterRestored();
-    else if (continues === false) this.#replace(link);
+    else if (continues === false) this.#replace(link, 'differsIn' in response ? response.differsIn : []);
     else link.receive(response as FeedEntries, (entry) => this.#deliver(link, entry));
     this.#mayBeRestored = false;
+    // A new feed may begin beyond a gap, which the others have to close in time.
+    if (continues === undefined)
+      for (const other of this.#links.values()) if (other.isWaiting) other.poll(true);
     this.#review();
   }
 
@@ -82,8 +88,10 @@ export class Watches implements GatewayUser {
   }
 
   nodeEnded(): void {
-    if (this.#links.size > 0 && !this.#gateway.nodes.some((node) => this.#gateway.isUp(node)))
-      this.#mayBeRestored = true;
+    if (this.#links.size === 0 || this.#gateway.nodes.some((node) => this.#gateway.isUp(node))) return;
+    this.#mayBeRestored = true;
+    // A late response from before the outage proves nothing.
+    for (const link of this.#links.values()) link.outdatePolls();
   }
 
   /** The positions of a restored cluster say nothing about those from before. */
@@ -157,8 +165,12 @@ export class Watches implements GatewayUser {
     }
   }
 
-  #replace(link: FeedLink): void {
+  #replace(link: FeedLink, differsIn: readonly string[]): void {
+    const misled = [...this.#watchers.values()].filter(
+      ({ application, merge }) => differsIn.includes(application) && merge.hasFeed(link),
+    );
     this.#unlink(link);
+    for (const watcher of misled) watcher.skip();
     this.#linkNodes();
   }
 

@@ -28,6 +28,7 @@ const ARGUMENTS: Readonly<Record<string, readonly unknown[]>> = {
   onNodeAdded: [() => {}],
   caughtUp: [99],
   scan: ['a'],
+  waitForVersion: [kv],
 };
 
 /** Calls a method, and returns its error code if it fails or its result otherwise. */
@@ -70,7 +71,10 @@ describe('a closed cluster', () => {
       for (const receiver of [cluster, client, ...store, ...room, ...transactions]) {
         for (const method of publicMethodsOf(receiver)) {
           if (LOCAL_METHODS.includes(method)) continue;
-          const callArguments = ARGUMENTS[method] ?? [0, 1, {}];
+          const callArguments =
+            method === 'watch'
+              ? [...(receiver === client ? [kv] : []), 'a']
+              : (ARGUMENTS[method] ?? [0, 1, {}]);
           const outcome = await outcomeOf(receiver, method, ...callArguments);
           if (outcome !== 'SYNOD_CLOSED') wrong.push(`${receiver.constructor.name}.${method}: ${outcome}`);
         }

@@ -3,7 +3,7 @@ import { seededRandom } from '../../../../actors/core/world.ts';
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../../../src/cluster/protocols.ts';
-import { seeds } from '../../../seeds.ts';
+import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { accountOf, Releases } from './releases.ts';
 
 const RELEASES = ['1', '2 1', '2 1', '2', '1 2', '3 2', '3 2 1'];
@@ -38,12 +38,18 @@ async function changedResults(
   const client = await releases.client();
   const acknowledged = new Map<string, number>();
   const calls: Promise<unknown>[] = [];
+  const failures: string[] = [];
   const write = async (count: number): Promise<void> => {
     for (let call = 0; call < count; call++) {
       const id = `call ${calls.length}`;
       const idempotencyKey = calls.length % 2 === 0 ? id : undefined;
       const result = client.execute(accountOf('1'), ['credit', id], { timeoutMs: 600_000, idempotencyKey });
-      calls.push(result.then((balance) => acknowledged.set(id, balance)));
+      calls.push(
+        result.then(
+          (balance) => acknowledged.set(id, balance),
+          ({ message }) => failures.push(message),
+        ),
+      );
       await releases.wait(random.integer(0, 60));
     }
   };
@@ -62,6 +68,7 @@ async function changedResults(
   await releases.kill();
   await releases.start(COMPLETE);
   await drive(Promise.all(calls));
+  if (failures.length > 0) return failures;
   expect(releases.stops.filter(({ code }) => code !== 'SYNOD_VERSION_MISSING')).to.deep.equal([]);
   reached.refusals += releases.stops.length;
   // A version credits its own number.
@@ -100,6 +107,7 @@ for (const protocol of PROTOCOL_NAMES)
       const reached = nothingReached();
       for (const seed of seeds(5, 300))
         expect(await changedResults(protocol, seed, reached)).to.deep.equal([]);
+      if (!hasTypicalSeeds) return;
       for (const [situation, count] of Object.entries(reached)) expect(count, situation).to.be.above(0);
     });
 

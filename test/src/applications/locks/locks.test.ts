@@ -63,6 +63,21 @@ for (const protocol of PROTOCOL_NAMES)
       expect(await test.drive(test.ben.tryAcquire('nightly'))).to.include({ token: 2 });
     });
 
+    it('passes on within the lease and an election if the holder dies with the leader, during a renewal', async () => {
+      for (let offsetMs = 0; offsetMs < 4; offsetMs++) {
+        await using test = await start();
+        const leader = await test.leader();
+        await test.drive(test.anna.holder('import'));
+        const renewalMs = test.nowMs + LEASE_MS / 4;
+        await test.drive(test.anna.acquire('import'));
+        const next = test.ben.acquire('import');
+        await test.wait(renewalMs + offsetMs - test.nowMs);
+        test.annas.isCutOff = true;
+        await test.drive(test.cluster.crash(leader));
+        await test.drive(next, LEASE_MS + 500);
+      }
+    });
+
     it('passes from a holder that is cut off within the lease, after its signal is aborted', async () => {
       await using test = await start();
       const lock = await test.drive(test.anna.acquire('import'));
@@ -134,6 +149,34 @@ for (const protocol of PROTOCOL_NAMES)
       });
     });
   });
+
+describe('`tryAcquire`', () => {
+  it('gets a lock that has expired behind more requests than one operation removes', async () => {
+    await using service = await Service.start('raft');
+    const dying = service.add();
+    const locks = openLocks(dying.client);
+    await service.drive(Promise.all(Array.from({ length: 600 }, (_, job) => locks.acquire(`job/${job}`))));
+    await service.drive(locks.acquire('nightly'));
+    dying.isCutOff = true;
+    await service.wait(2 * LEASE_MS);
+    expect(await service.drive(openLocks(service.add().client).tryAcquire('nightly'))).to.include({
+      token: 602,
+    });
+  });
+
+  it('rejects, and blocks no other client, if the round trip takes almost the whole lease', async () => {
+    await using service = await Service.start('raft');
+    const locks = openLocks(service.add().client);
+    await service.drive(locks.holder('a'));
+    for (const node of [0, 1, 2])
+      await service.drive(service.cluster.degrade(node, 'clients', { delayMs: 235 }));
+    const error = await rejectionOf(service.drive(locks.tryAcquire('a', { leaseMs: 500 })));
+    expect(error).to.include({ code: 'SYNOD_LOCK_LOST' });
+    locks.acquire('a', { leaseMs: 500 }).catch(() => {});
+    await service.wait(600);
+    await service.drive(locks.acquire('a'), 5000);
+  });
+});
 
 describe('`whileHolding`', () => {
   it('settles like its task, and releases the lock', async () => {

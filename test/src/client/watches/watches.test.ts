@@ -101,11 +101,53 @@ for (const protocol of PROTOCOL_NAMES)
       expect((await drive(take(watch)))[0]).to.include({ type: 'snapshot', hasSkipped: true });
     });
 
+    it('notices folders that were restored from a copy, even after a late response', async () => {
+      await using service = await Service.start(protocol);
+      const { cluster, drive, world } = service;
+      const stop = () => drive(Promise.all(cluster.nodes.map((node) => cluster.crash(node))));
+      const start = () => drive(Promise.all(cluster.nodes.map((node) => cluster.restart(node))));
+      const put = async (value: string) =>
+        drive((await drive(cluster.client())).execute(batches, [['key', value]]));
+      await put('copied');
+      await stop();
+      const disks = world.nodes.flatMap((node) => [world.diskOf(node), world.storeDiskOf(node)]);
+      const copies = disks.map(({ records }) => [...records.from('')]);
+      await start();
+      const watch = (await drive(cluster.client())).watch(batches, '');
+      await drive(take(watch));
+      await service.wait(100);
+      world.delayNext({ from: '2', to: 'clients', type: 'feedEntries', delayMs: 200, isCopy: false });
+      await put('lost');
+      await drive(take(watch));
+      await stop();
+      await service.wait(1000);
+      for (const [index, disk] of disks.entries()) {
+        disk.erase();
+        for (const record of copies[index]!) disk.records.put(record);
+      }
+      await start();
+      await put('new');
+      expect((await drive(take(watch)))[0]).to.include({ type: 'snapshot', hasSkipped: true });
+    });
+
+    it('replaces the values that an outvoted replica has sent first', async () => {
+      await using test = await DifferingCluster.start(protocol);
+      const watch = test.client.watch<number>(red, '');
+      await test.drive(take(watch));
+      for (const node of [0, 2]) await test.drive(test.cluster.degrade(node, 'clients', { delayMs: 10 }));
+      await test.spoil([1]);
+      expect((await test.drive(take(watch)))[0]).to.deep.include({
+        type: 'snapshot',
+        entries: new Map([['sum', 1]]),
+      });
+    });
+
     it('fails for an application whose replicas differ, and continues for the others', async () => {
       await using test = await DifferingCluster.start(protocol);
       const [disputed, sound] = [test.client.watch(red, ''), test.client.watch<number>(green, '')];
       await test.drive(Promise.all([take(disputed), take(sound)]));
-      await test.spoil([1, 2]);
+      await test.crash(2);
+      await test.spoil([1]);
       expect(await rejectionOf(test.drive(take(disputed, 3)))).to.include({ code: 'SYNOD_REPLICAS_DIFFER' });
       await test.add(green);
       expect((await test.drive(take(sound)))[0]).to.include({ type: 'put', value: 1 });
@@ -133,6 +175,19 @@ describe('a watch', () => {
         hasSkipped: true,
       });
     });
+
+  it('gets each change once from each node on a slow link', async () => {
+    await using service = await Service.start('raft', { nodes: 1 });
+    const { client } = service.add();
+    const watch = client.watch(batches, '');
+    await service.drive(take(watch));
+    service.world.throttle('0', 'clients', 125);
+    const writes = Array.from({ length: 5 }, () =>
+      client.execute(batches, [['key', 'x'.repeat(530_000)]], { timeoutMs: 60_000 }),
+    );
+    // One copy of the changes takes 21 s.
+    await service.drive(Promise.all([take(watch, 5), ...writes]), 25_000);
+  });
 
   it('ends a pending read on return, and fails on an abort, a close and an unknown application', async () => {
     await using service = await Service.start('raft');
@@ -163,13 +218,15 @@ describe('a watch', () => {
       !Object(service.world.stateOf('0')!.actors.find(({ address }) => address === '0/replica')).snapshot
         .context.state.feeds.isEmpty;
     const instance = service.add();
-    for (const end of ['return', 'vanish']) {
-      const watch = instance.client.watch(batches, '');
+    for (const end of ['return', 'abort', 'vanish']) {
+      const controller = new AbortController();
+      const watch = instance.client.watch(batches, '', { signal: controller.signal });
       await service.drive(take(watch));
       expect(hasFeeds()).to.equal(true);
       if (end === 'return') await watch.return();
+      else if (end === 'abort') controller.abort();
       else instance.isCutOff = true;
-      await service.wait(end === 'return' ? 10 : 40_000);
+      await service.wait(end === 'vanish' ? 40_000 : 10);
       expect(hasFeeds(), end).to.equal(false);
     }
   });

@@ -1,0 +1,70 @@
+/*
+ * Measures what 10,000 idle watches cost the writes to other keys, in alternating rounds on one cluster. Also measures the
+ * delay of a change, and the handover of a lock.
+ *
+ *   npm run pretest && node dist/test/src/client/watches/measure-watches.js [raft|paxos]
+ */
+import { createCluster, kv, lockService, openKeyValueStore, openLocks } from 'synod';
+
+const WATCHES = 10_000;
+const ROUNDS = 15;
+const ROUND_MS = 1000;
+const IN_FLIGHT = 1024;
+const KEYS = Array.from({ length: 100_000 }, (_, index) => `user/${index}/name`);
+const VALUE = 'x'.repeat(100);
+
+const protocol = process.argv[2] === 'paxos' ? 'paxos' : 'raft';
+await using cluster = await createCluster({ protocol, nodes: 3, application: [kv, lockService] });
+const store = openKeyValueStore(await cluster.client());
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
+}
+
+/** Returns how often per second the workers have completed their work. */
+async function rateOf(workers: number, work: (count: number) => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  let count = 0;
+  const repeat = async (): Promise<void> => {
+    while (performance.now() - startMs < ROUND_MS) await work(count++);
+  };
+  await Promise.all(Array.from({ length: workers }, repeat));
+  return (1000 * count) / (performance.now() - startMs);
+}
+
+const writeRate = (): Promise<number> =>
+  rateOf(IN_FLIGHT, (count) => store.put(KEYS[count % KEYS.length]!, VALUE));
+
+await writeRate();
+const ratios: number[] = [];
+const setupsMs: number[] = [];
+for (let round = 0; round < ROUNDS; round++) {
+  const before = await writeRate();
+  await using client = await cluster.client();
+  const startMs = performance.now();
+  // The prefixes share most of their characters with the written keys.
+  const watches = Array.from({ length: WATCHES }, (_, index) =>
+    openKeyValueStore(client).watch(`user/${index}/mail`),
+  );
+  await Promise.all(watches.map((watch) => watch.next()));
+  setupsMs.push(performance.now() - startMs);
+  const watched = await writeRate();
+  await Promise.all(watches.map((watch) => watch.return()));
+  ratios.push((2 * watched) / (before + (await writeRate())));
+}
+console.log(`write rate with ${WATCHES} idle watches: ${median(ratios).toFixed(2)} of that without`);
+console.log(`opening them: ${median(setupsMs).toFixed(0)} ms`);
+
+await using watch = store.watch('config/');
+await watch.next();
+const unwatched = await rateOf(1, () => store.put('other', VALUE));
+const seen = await rateOf(1, () => Promise.all([store.put('config/a', VALUE), watch.next()]));
+console.log(
+  `a write: ${(1000 / unwatched).toFixed(1)} ms, and until a watcher has it: ${(1000 / seen).toFixed(1)} ms`,
+);
+
+const locks = openLocks(await cluster.client());
+for (const workers of [1, 8]) {
+  const rate = await rateOf(workers, () => locks.whileHolding('shared', () => {}));
+  console.log(`one lock with ${workers} competing: ${rate.toFixed(0)} grants/s`);
+}
