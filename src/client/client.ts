@@ -301,9 +301,9 @@ export class Client extends BaseClient {
   /**
    * Yields the entries of an application's state whose keys start with `prefix`, and then every change to them, in order. The
    * watch continues across failovers, and has no timeout. If it cannot deliver some changes, it yields the entries again.
+   * It ends when the client closes.
    *
    * @throws GivenUpError from the iterator, if `options.signal` is aborted.
-   * @throws ClosedError from the iterator, if the client closes.
    * @example
    * for await (const event of client.watch<number>(counters, 'visits/')) console.log(event);
    */

@@ -1,7 +1,6 @@
 import { addAbortListener } from 'node:events';
 import {
   abortSignal,
-  anyText,
   callback,
   checkOption,
   checkOptions,
@@ -35,7 +34,7 @@ export interface HeldLock {
 
 /** A lock that you hold. Its lease is renewed until you release it. */
 export interface Lock extends HeldLock, AsyncDisposable {
-  /** Aborts the signal, and passes the lock on. Never rejects: without a majority, it resolves when the lease is over. */
+  /** Aborts the signal, and passes the lock on. Never rejects: without a majority, it resolves after the client's `timeoutMs`. */
   release(): Promise<void>;
   /** The same as {@link release}. */
   close(): Promise<void>;
@@ -59,7 +58,7 @@ export interface Locks<Value = unknown> {
   /**
    * Runs a task while it holds a lock, and settles like the task. If the lock is lost, aborts the task's signal, ignores the
    * task's outcome, and then waits for the lock again. Resolves with undefined once `options.signal` or a closing client has
-   * stopped the task.
+   * stopped the task, unless the task throws an error of its own.
    */
   whileHolding<Result>(
     name: string,
@@ -102,7 +101,7 @@ export function openLocks<Value = unknown>(client: Client): Locks<Value> {
       return (await client.query(lockService, { type: 'holder', name })) as LockHolder<Value> | undefined;
     },
     async holders(prefix = '') {
-      checkOption(anyText, prefix, 'prefix');
+      if (prefix !== '') checkOption(LOCK_NAME, prefix, 'prefix');
       await removeExpired(client);
       return withNames(await client.query(lockService, { type: 'holders', prefix })) as Map<
         string,
@@ -110,7 +109,7 @@ export function openLocks<Value = unknown>(client: Client): Locks<Value> {
       >;
     },
     watch(prefix = '', options = {}) {
-      checkOption(anyText, prefix, 'prefix');
+      if (prefix !== '') checkOption(LOCK_NAME, prefix, 'prefix');
       checkOptions(WATCH_OPTIONS, options);
       return endable((signal) => watchHolders(client, prefix, { ...options, signal }), options.signal);
     },
@@ -135,9 +134,7 @@ async function acquire(
   return {
     name,
     token,
-    get signal() {
-      return lease.signal;
-    },
+    signal: lease.signal,
     release,
     close: release,
     [Symbol.asyncDispose]: release,
@@ -163,10 +160,17 @@ async function whileHolding<Result>(
     using _listener = signal && addAbortListener(signal, () => lease.stop(signal.reason));
     const running = Promise.try(() => (lock.signal.aborted ? undefined : task(lock)));
     lease.task = running;
-    await Promise.allSettled([running]);
+    const [outcome] = await Promise.allSettled([running]);
     if (!lock.signal.aborted) return await running;
-    if (isOver()) return undefined;
+    if (!isOver()) continue;
+    if (outcome.status === 'rejected' && !isDueToAbort(outcome.reason, lock.signal)) throw outcome.reason;
+    return undefined;
   }
+}
+
+function isDueToAbort(error: unknown, { reason }: AbortSignal): boolean {
+  const { cause, name, code } = Object(error);
+  return error === reason || cause === reason || name === 'AbortError' || code === 'SYNOD_CLOSED';
 }
 
 async function* watchHolders<Value>(

@@ -55,11 +55,12 @@ export class Lease {
     this.#clock = clock;
     this.#request = { ...request, id };
     this.#cancelClosing = beforeClose(() => this.#close());
+    checkOnRead(this.signal, () => {
+      if (!this.#ended.signal.aborted && clock.now() >= this.#deadlineMs) this.#expire();
+    });
   }
 
-  /** Reading it checks the deadline, because a blocked event loop runs no timer. */
   get signal(): AbortSignal {
-    if (this.#clock.now() >= this.#deadlineMs) this.#expire();
     return this.#stopped.signal;
   }
 
@@ -87,9 +88,9 @@ export class Lease {
 
   /** Never rejects, because a request that is not released expires. */
   release(): Promise<void> {
-    const { id, name, leaseMs } = this.#request;
+    const { id, name } = this.#request;
     this.#released ??= this.#client
-      .execute(lockService, { type: 'release', id }, { timeoutMs: leaseMs })
+      .execute(lockService, { type: 'release', id })
       .catch(() => {})
       .finally(this.#cancelClosing);
     this.#stopRenewing(new LockLostError(name, 'released'));
@@ -199,6 +200,17 @@ export class Lease {
     await sleep(this.#clock, CLOSE_MS, settled.signal);
     return settled.signal.aborted;
   }
+}
+
+/** Makes a signal call `check` before it reports its state, because a blocked event loop runs no timer. */
+function checkOnRead(signal: AbortSignal, check: () => void): void {
+  for (const name of ['aborted', 'reason', 'throwIfAborted'])
+    Object.defineProperty(signal, name, {
+      get() {
+        check();
+        return Reflect.get(AbortSignal.prototype, name, signal);
+      },
+    });
 }
 
 /** Returns a signal that is aborted when a watch of a request shows a token. If the watch fails, the waiter only polls. */

@@ -47,6 +47,8 @@ export class Watches implements GatewayUser {
     });
     try {
       yield* watcher.events({ read, hurry: () => this.#hurry(watcher) });
+    } catch (error) {
+      if (!(error instanceof ClosedError)) throw error;
     } finally {
       this.#remove(id);
     }

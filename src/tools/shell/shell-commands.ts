@@ -20,8 +20,8 @@ import type { TypedLocks } from '../scenario/chat/typed-locks.ts';
 import {
   type Commands,
   command,
-  labelled,
   optional,
+  quotable,
   runningOn,
   text,
   wholeNumber,
@@ -107,7 +107,7 @@ const commands: Commands<ShellScope, ShellSession> = {
     },
   }),
   lock: stringCommand({
-    arguments: [labelled(key, 'NAME')],
+    arguments: [quotable('NAME')],
     example: 'import',
     details: 'The prompt holds the lock until you unlock it or exit.',
     async act({ cluster, locks, isInteractive, print }, name) {
@@ -118,11 +118,13 @@ const commands: Commands<ShellScope, ShellSession> = {
     },
   }),
   unlock: stringCommand({
-    arguments: [labelled(key, 'NAME')],
+    arguments: [quotable('NAME')],
     example: 'import',
-    async act({ cluster, locks, note }, name) {
+    async act({ cluster, locks, isInteractive, print }, name) {
       requireMajority(cluster);
-      note((await locks.unlock(name)) ? 'released' : 'this prompt does not hold the lock');
+      const wasHeld = await locks.unlock(name);
+      if (isInteractive) print(wasHeld ? 'released' : 'this prompt does not hold the lock');
+      else if (!wasHeld) print(`${name}:ERR_NOT_HELD`);
     },
   }),
   locks: stringCommand({

@@ -131,7 +131,7 @@ export class ChatRun implements ScenarioRun, SharedRun {
 
   async printLocks(client: number, prefix: string): Promise<void> {
     const lines = await this.#orUnreachable(() => this.#member(client).locks.list(prefix));
-    for (const line of lines === unreachable ? [`${prefix}:ERR_CONN`] : lines) this.print(line);
+    for (const line of lines === unreachable ? ['ERR_CONN'] : lines) this.print(line);
   }
 
   async describe(): Promise<string> {

@@ -12,8 +12,8 @@ interface Conditions {
   /** The nodes' clocks run faster by up to this part, and the instances' clocks slower. */
   readonly drift: number;
   readonly pauseMsMax: number;
-  /** Whether a holder reads `lock.signal` again, instead of keeping the signal. */
-  readonly rereadsSignal?: boolean;
+  /** Whether a holder reads `signal.aborted`, instead of listening for the event. */
+  readonly readsSignal?: boolean;
 }
 
 /** Together, drift and pauses use up almost the tenth of the lease that the manual allows. */
@@ -39,12 +39,16 @@ async function violationsOf(
   const lastHolders = new Map<string, { readonly token: number; readonly isAborted: () => boolean }>();
   const hold = async (lock: Pick<Lock, 'name' | 'token' | 'signal'>): Promise<void> => {
     const { name, token, signal } = lock;
+    let hasEvent = false;
+    signal.onabort = () => {
+      hasEvent = true;
+    };
     const last = lastHolders.get(name);
     if (last !== undefined && token <= last.token) violations.push(`token ${token} follows ${last.token}`);
     if (last?.isAborted() === false) violations.push(`two holders: ${last.token} and ${token}`);
     lastHolders.set(name, {
       token,
-      isAborted: () => (conditions.rereadsSignal ? lock.signal : signal).aborted,
+      isAborted: () => (conditions.readsSignal ? signal.aborted : hasEvent),
     });
     reached.grants += 1;
     await pause(clock, random.integer(0, 3 * LEASE_MS));
@@ -98,8 +102,8 @@ for (const protocol of PROTOCOL_NAMES)
       if (hasTypicalSeeds) expect(Math.min(...Object.values(reached))).to.be.above(0);
     });
 
-    it('have one holder after any pause, if the holder reads its signal again', async () => {
-      const conditions = { drift: 0.02, pauseMsMax: 5 * LEASE_MS, rereadsSignal: true };
+    it('have one holder after any pause, if the holder reads its signal', async () => {
+      const conditions = { drift: 0.02, pauseMsMax: 5 * LEASE_MS, readsSignal: true };
       for (const seed of seeds(2, 100))
         expect(await violationsOf(protocol, seed, conditions)).to.deep.equal([]);
     });

@@ -207,6 +207,18 @@ describe('`whileHolding`', () => {
     expect(await service.drive(locks.tryAcquire('a'))).to.include({ token: 2 });
   });
 
+  it('rejects if a stopped task throws an error of its own', async () => {
+    await using service = await Service.start('raft');
+    const stop = new AbortController();
+    const failure = new Error('the cleanup has failed');
+    const task = (): never => {
+      stop.abort();
+      throw failure;
+    };
+    const run = openLocks(service.add().client).whileHolding('a', task, { signal: stop.signal });
+    expect(await rejectionOf(service.drive(run))).to.equal(failure);
+  });
+
   it('leaves the lock to expire if the task ignores a close', async () => {
     await using service = await Service.start('raft');
     const { client } = service.add();
@@ -229,6 +241,7 @@ describe('the arguments of a lock', () => {
       locks.acquire('a', { leaseMs: 10 }),
       locks.acquire('a', { value: 'x'.repeat(20_000) }),
       locks.whileHolding('a', undefined as never),
+      locks.holders('x'.repeat(2000)),
     ];
     for (const call of await Promise.allSettled(calls))
       expect(call).to.have.nested.property('reason.code', 'SYNOD_BAD_OPTION');

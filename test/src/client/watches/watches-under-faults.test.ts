@@ -87,7 +87,7 @@ async function problemsOf(protocol: ProtocolName, seed: number, reached: Reached
       for await (const event of instances[step % 2]!.client.watch(batches, prefix, { exact }))
         events.push(event);
     };
-    follow().catch(({ code }) => expect(code).to.equal('SYNOD_CLOSED'));
+    void follow();
     await service.disturb(random, 2000, 2000);
   }
   isWriting = false;

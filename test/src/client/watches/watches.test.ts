@@ -189,7 +189,7 @@ describe('a watch', () => {
     await service.drive(Promise.all([take(watch, 5), ...writes]), 25_000);
   });
 
-  it('ends a pending read on return, and fails on an abort, a close and an unknown application', async () => {
+  it('ends a pending read on return and on a close, and fails on an abort and for an unknown application', async () => {
     await using service = await Service.start('raft');
     const { drive } = service;
     const { client } = service.add();
@@ -208,8 +208,8 @@ describe('a watch', () => {
     controller.abort();
     await service.wait(100);
     await drive(client.close());
-    const codes = ['SYNOD_GIVEN_UP', 'SYNOD_CLOSED', 'SYNOD_UNKNOWN_APPLICATION'];
-    expect(await drive(Promise.all(outcomes))).to.deep.equal([true, ...codes]);
+    const expected = [true, 'SYNOD_GIVEN_UP', true, 'SYNOD_UNKNOWN_APPLICATION'];
+    expect(await drive(Promise.all(outcomes))).to.deep.equal(expected);
   });
 
   it('leaves no feed on the nodes when it ends, or when its client vanishes', async () => {
