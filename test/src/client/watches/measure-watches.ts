@@ -35,11 +35,16 @@ async function rateOf(workers: number, work: (count: number) => Promise<unknown>
 const writeRate = (): Promise<number> =>
   rateOf(IN_FLIGHT, (count) => store.put(KEYS[count % KEYS.length]!, VALUE));
 
-await writeRate();
+/** Discards a first round, in which the garbage of the last change is collected. */
+async function settledRate(): Promise<number> {
+  await writeRate();
+  return ((await writeRate()) + (await writeRate())) / 2;
+}
+
+let before = await settledRate();
 const ratios: number[] = [];
 const setupsMs: number[] = [];
 for (let round = 0; round < ROUNDS; round++) {
-  const before = await writeRate();
   await using client = await cluster.client();
   const startMs = performance.now();
   // The prefixes share most of their characters with the written keys.
@@ -48,11 +53,15 @@ for (let round = 0; round < ROUNDS; round++) {
   );
   await Promise.all(watches.map((watch) => watch.next()));
   setupsMs.push(performance.now() - startMs);
-  const watched = await writeRate();
+  const watched = await settledRate();
   await Promise.all(watches.map((watch) => watch.return()));
-  ratios.push((2 * watched) / (before + (await writeRate())));
+  const after = await settledRate();
+  ratios.push((2 * watched) / (before + after));
+  before = after;
 }
-console.log(`write rate with ${WATCHES} idle watches: ${median(ratios).toFixed(2)} of that without`);
+console.log(
+  `write rate with ${WATCHES} idle watches: ${median(ratios).toFixed(2)} of that without (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`,
+);
 console.log(`opening them: ${median(setupsMs).toFixed(0)} ms`);
 
 await using watch = store.watch('config/');
