@@ -3,7 +3,6 @@
  *
  * Run with: node examples/own-application.ts
  */
-import { isMainThread } from 'node:worker_threads';
 import { createCluster, defineApplication, RefusedError } from 'synod';
 
 interface Add {
@@ -51,5 +50,5 @@ async function main(): Promise<void> {
   console.log('visits:', await client.query(counters, { type: 'total', counter: 'visits' }));
 }
 
-// The worker threads of the nodes also load this module, and must not start clusters of their own.
-if (isMainThread) void main();
+// The threads of the nodes and the tools also load this module, and must not start clusters of their own.
+if (import.meta.main) void main();

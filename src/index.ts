@@ -52,6 +52,13 @@ export {
   type DefinedApplication,
   defineApplication,
 } from './applications/define-application.ts';
+export {
+  type ApplicationWorkload,
+  defineWorkload,
+  type Sample,
+  type StateInvariant,
+  type WorkloadDefinition,
+} from './applications/define-workload.ts';
 export { kv } from './applications/key-value-store/application.ts';
 export { type KeyValueStore, openKeyValueStore } from './applications/key-value-store/client.ts';
 export { type LockHolder, lockService } from './applications/locks/application.ts';

@@ -29,6 +29,14 @@ export {
   type TraceRecord,
 } from '../actors/hosts/simulated/index.ts';
 export { SIMULATED_PROTOCOLS } from './protocols/index.ts';
+export type { Quorums } from './protocols/paxos/quorums.ts';
+export {
+  defineVariant,
+  type Replacement,
+  type RoleReplacements,
+  type RuleArguments,
+  type VariantDefinition,
+} from './protocols/variants/define-variant.ts';
 export type { ProtocolModelName, SimulatedProtocolName } from './tools/built-in-protocols.ts';
 export {
   type Anomaly,
@@ -91,7 +99,12 @@ export {
   type WorldBounds,
   type WorldEvent,
 } from './tools/model-checker/index.ts';
-export { type CheckProtocolOptions, checkProtocol } from './tools/simulation/check-protocol.ts';
+export {
+  type CheckApplicationOptions,
+  type CheckProtocolOptions,
+  checkApplication,
+  checkProtocol,
+} from './tools/simulation/check-protocol.ts';
 export { type ExperimentOptions, type ExperimentResult, experiment } from './tools/simulation/experiment.ts';
 export type { Fault } from './tools/simulation/faults/fault.ts';
 export type { FaultName, Strengths } from './tools/simulation/faults/index.ts';
@@ -116,6 +129,7 @@ export type {
   ClientOperation,
   ClusterState,
   Invariants,
+  NodeTable,
   PendingMessage,
   Predicates,
   ProtocolDefinition,
@@ -123,6 +137,7 @@ export type {
   WorkloadClient,
 } from './tools/simulation/user-protocol/definition.ts';
 export { BadProtocolError } from './tools/simulation/user-protocol/mistakes.ts';
+export type { Variant } from './tools/simulation/variant.ts';
 export { Violation } from './tools/simulation/violation.ts';
 export type { ExperimentRecord } from './traces/experiment-record.ts';
 export {

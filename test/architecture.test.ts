@@ -82,7 +82,7 @@ const LAYERS = [
   // The tools load these by their URLs.
   ...within(
     'src/protocols/',
-    'shared/ replicated-log/ raft/ raft-members/ paxos/ transactions/ two-phase-commit/ paxos-commit/ eventual/ durable/ index.ts',
+    'shared/ replicated-log/ raft/ raft-members/ paxos/ transactions/ two-phase-commit/ paxos-commit/ eventual/ durable/ index.ts variants/',
   ),
   'src/simulation.ts',
   'src/mocha.ts',

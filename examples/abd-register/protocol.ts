@@ -5,6 +5,15 @@ export const protocol = defineProtocol({
   program: new URL('./abd.ts', import.meta.url),
   messages: ['query', 'version', 'store', 'stored'],
   model: 'register',
+  table: {
+    title: 'Versions',
+    role: 'replica',
+    cells: ({ context: { version } }) => ({
+      value: version.value,
+      count: version.count,
+      writer: version.writer,
+    }),
+  },
   async workload({ nodes, random, request, invoke }) {
     const call = random.next() < 0.5 ? { f: 'read' } : { f: 'write', value: random.integer(1, 999) };
     const end = invoke(call);

@@ -8,6 +8,15 @@ export const protocol = defineProtocol({
   sizes: [3, 4],
   messages: ['update', 'ack'],
   model: 'register',
+  table: {
+    title: 'Logs',
+    role: 'replica',
+    cells: ({ context }: { context: Replica }) => ({
+      entries: context.log.length,
+      committed: context.committed,
+      'last value': context.log.at(-1)?.value,
+    }),
+  },
   async workload({ nodes, random, request, invoke }) {
     if (random.next() < 0.7) {
       const value = random.integer(1, 999);

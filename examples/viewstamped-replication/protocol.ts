@@ -18,6 +18,16 @@ export const protocol = defineProtocol({
   sizes: [3, 5],
   model: 'register',
   recoveryMsMax: 2000,
+  table: {
+    title: 'Replicas',
+    role: 'replica',
+    cells: ({ context }: { context: Replica }) => ({
+      view: context.view,
+      'op-number': context.log.length,
+      'commit-number': context.commitNumber,
+      'last operation': context.log.at(-1)?.operation,
+    }),
+  },
 
   async workload({ nodes, random, request, invoke }) {
     const to = `${nodes[random.integer(0, nodes.length - 1)]}/replica` as const;

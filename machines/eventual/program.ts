@@ -1,5 +1,5 @@
 import { IDLE_MS } from '../../actors/core/idle-watch.ts';
-import type { LoadProgram, ProgramContext, ProgramReference } from '../../actors/core/program.ts';
+import type { LoadProgram, Program, ProgramContext, ProgramReference } from '../../actors/core/program.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { defaultsFor, SMALL_PACE } from '../shared/small-journal.ts';
 import { BadServerIdError } from './errors.ts';
@@ -20,6 +20,8 @@ import { syncSender } from './replica/sync-sender.ts';
 import { type RouterInput, router } from './routing/router.ts';
 import { EVENTUAL_DEFAULTS, type EventualSettings } from './settings.ts';
 import { INCARNATION_MAX, isServerId, type Origin, originOf } from './versions/origin.ts';
+
+export const ROLES: Program['roles'] = { replica, router, syncSender };
 
 /** Returns a reference that a host can load to run a server of the eventually consistent store. */
 export function eventualProgram(settings: Partial<EventualSettings> = {}): ProgramReference {
@@ -59,7 +61,7 @@ export const program: LoadProgram = (context, options) => {
     ...(isOriginRecorded ? [] : [selfRecord(origin, stored !== undefined, stored?.written ?? 0)]),
   ];
   return {
-    roles: { replica, router, syncSender },
+    roles: ROLES,
     beatMs: settings.exchangeMs,
     carriedType: (message) => (message.type === 'forward' ? (message as Forward).message.type : undefined),
     ...(canIdle(settings) && { keepAlives: ['hello', 'linkStates', 'digest'] }),

@@ -1,5 +1,5 @@
 import { IDLE_MS } from '../../actors/core/idle-watch.ts';
-import type { LoadProgram, ProgramReference } from '../../actors/core/program.ts';
+import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { acceptor } from '../paxos/acceptor/acceptor.ts';
@@ -52,6 +52,20 @@ export function paxosCommitProgram(options: PaxosCommitOptions): ProgramReferenc
   return { module: import.meta.url, options };
 }
 
+export function rolesAmong(nodes: readonly string[]): Program['roles'] {
+  return {
+    acceptor,
+    coordinator,
+    leader: groupCoordinatorAmong(nodes),
+    validator,
+    scout,
+    // Paxos Commit has no replicas to notify.
+    commander: commander.provide({ actions: { notifyReplicas: () => {} } }),
+    participant: participantAmong(nodes),
+    follower: groupParticipantAmong(nodes),
+  };
+}
+
 /** Restores a Paxos Commit node from its journal and store. */
 export const program: LoadProgram = (
   { journalBytesMax, node, memory, journal: disk, store: storeDisk, random },
@@ -97,17 +111,7 @@ export const program: LoadProgram = (
       } satisfies CoordinatorInput,
     },
   ];
-  const roles = {
-    acceptor,
-    coordinator,
-    leader: groupCoordinatorAmong(nodes),
-    validator,
-    scout,
-    // Paxos Commit has no replicas to notify.
-    commander: commander.provide({ actions: { notifyReplicas: () => {} } }),
-    participant: participantAmong(nodes),
-    follower: groupParticipantAmong(nodes),
-  };
+  const roles = rolesAmong(nodes);
   const keepAlives = canIdle(settings) && { keepAlives: ['heartbeat', 'heartbeatReply'] };
   if (node === first) return { roles, start, peerWatcher: 'coordinator', ...keepAlives };
   const journal = new GroupJournal(disk, node);

@@ -1,4 +1,4 @@
-import type { LoadProgram, ProgramReference } from '../../actors/core/program.ts';
+import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
 import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
@@ -33,6 +33,8 @@ export interface PaxosOptions {
 }
 
 const NONCE_MAX = 2 ** 31 - 1;
+
+export const ROLES: Program['roles'] = { acceptor, replica, leader, scout, commander, snapshotSender };
 
 /** Returns a reference to the program of a Multi-Paxos node, which a host can load. */
 export function paxosProgram(options: PaxosOptions): ProgramReference {
@@ -91,7 +93,7 @@ export const program: LoadProgram = async (world, options) => {
   // The leader tolerates silent followers at least as long as they tolerate a silent leader.
   const slackMs = Math.max(0, settings.electionTimeoutMs - ROUNDS_WITHOUT_QUORUM_MAX * settings.progressMs);
   return {
-    roles: { acceptor, replica, leader, scout, commander, snapshotSender, ...programs.roles },
+    roles: { ...ROLES, ...programs.roles },
     keepAlives: ['heartbeat', 'progress', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'leader',
     timeouts,

@@ -9,7 +9,7 @@ import { configurationIndex, configurationOf, lastIndex, lastPosition } from './
 import type { PreVote, PreVoteReply, RequestVote, VoteReply } from './messages.ts';
 import { hasRoomInRing, memberRecord, voteRecord } from './records.ts';
 import { adoptTerm } from './rules/term.ts';
-import { grantsPreVote, grantsVote, hasActiveLeader, isDisruptive } from './rules/voting.ts';
+import { hasActiveLeader, hasVoteLeft, isDisruptive, isUpToDate, wantsElection } from './rules/voting.ts';
 import {
   type Arguments,
   hasQuorum,
@@ -102,35 +102,21 @@ export const actions = {
     context.votes.add(senderOf(event));
   },
 
-  /**
-   * Replies to PreVote without waiting for the flush, because a pre-vote promises nothing. A notice of removal does
-   * wait: it ends the receiver's elections, and a leader's commit index may count entries that it is still writing.
-   */
-  answerPreVote({ context, event }: Arguments): Effect {
-    assertEvent(event, 'preVote');
-    const reply: PreVoteReply = {
-      type: 'preVoteReply',
-      asked: event.term,
-      term: context.term,
-      granted: grantsPreVote(context, event),
-      commit: context.log.commitIndex,
-      ...memberField(context),
-      isMember: isMember(context, senderOf(event)),
-    };
-    return reply.isMember ? sendEarly(event.from, reply) : send(event.from, reply);
-  },
+  grantPreVote: (args: Arguments): Effect => answerPreVote(args, true),
 
-  /** Handles the RequestVote RPC. A new vote is persisted before the reply is sent (sections 3.4 and 3.8). */
-  answerVote({ context, event }: Arguments): Effect[] {
+  denyPreVote: (args: Arguments): Effect => answerPreVote(args, false),
+
+  /** A new vote is persisted before the reply is sent (sections 3.4 and 3.8). */
+  grantVote({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'requestVote');
     const candidate = senderOf(event);
-    const { term, votedFor } = context;
-    const granted = grantsVote(context, candidate, event);
-    const reply: VoteReply = { type: 'voteReply', term, granted, ...memberField(context) };
-    if (!granted || votedFor === candidate) return [send(event.from, reply)];
+    const reply = send(event.from, voteReplyOf(context, true));
+    if (context.votedFor === candidate) return [reply];
     context.votedFor = candidate;
-    return [persist(voteRecord(term, candidate)), send(event.from, reply)];
+    return [persist(voteRecord(context.term, candidate)), reply];
   },
+
+  denyVote: ({ context, event }: Arguments): Effect => send(event.from, voteReplyOf(context, false)),
 
   markTransfer({ context }: OnlyContext): void {
     context.isTransfer = true;
@@ -186,8 +172,12 @@ export const guards = {
     event.type === 'peerDown' && event.peer === context.leader && context.settings.reads !== 'lease',
   isDisruptive: ({ context, event }: Arguments) =>
     event.type === 'requestVote' && isDisruptive(context, event),
-  grantsVote: ({ context, event }: Arguments) =>
-    event.type === 'requestVote' && grantsVote(context, senderOf(event), event),
+  hasVoteLeft: ({ context, event }: Arguments) =>
+    event.type === 'requestVote' && hasVoteLeft(context, senderOf(event), event),
+  wantsElection: ({ context, event }: Arguments) => event.type === 'preVote' && wantsElection(context, event),
+  isUpToDate: ({ context, event }: Arguments) =>
+    (event.type === 'requestVote' || event.type === 'preVote') &&
+    isUpToDate(event.last, lastPosition(context.log)),
   isPreVoteForThisTerm: ({ context, event }: Arguments) =>
     event.type === 'preVoteReply' && event.granted && event.asked === context.term + 1,
   isVoteForThisTerm: ({ context, event }: Arguments) =>
@@ -200,6 +190,28 @@ export const guards = {
   isFirstLeader: ({ context }: OnlyContext) => context.isFirstLeader,
   isNew: ({ context }: OnlyContext) => context.isNew,
 };
+
+/**
+ * Replies to PreVote without waiting for the flush, because a pre-vote promises nothing. A notice of removal does
+ * wait: it ends the receiver's elections, and a leader's commit index may count entries that it is still writing.
+ */
+function answerPreVote({ context, event }: Arguments, granted: boolean): Effect {
+  assertEvent(event, 'preVote');
+  const reply: PreVoteReply = {
+    type: 'preVoteReply',
+    asked: event.term,
+    term: context.term,
+    granted,
+    commit: context.log.commitIndex,
+    ...memberField(context),
+    isMember: isMember(context, senderOf(event)),
+  };
+  return reply.isMember ? sendEarly(event.from, reply) : send(event.from, reply);
+}
+
+function voteReplyOf(context: ServerContext, granted: boolean): VoteReply {
+  return { type: 'voteReply', term: context.term, granted, ...memberField(context) };
+}
 
 /** Notifies the local replica if the leader has changed. */
 function announceLeader(context: ServerContext): Effect[] {

@@ -26,6 +26,8 @@ export interface RaftOptions {
   readonly settings?: Partial<RaftSettings>;
 }
 
+export const ROLES: Program['roles'] = { server, replica, snapshotSender };
+
 /** Returns a reference to the program of a Raft node, which a host can load. */
 export function raftProgram(options: RaftOptions): ProgramReference {
   return { module: import.meta.url, options };
@@ -89,7 +91,7 @@ export const program: LoadProgram = async (world, options) => {
   );
   const { drain, onSaved } = drainAndSave(programs.drain, world);
   return {
-    roles: { server, replica, snapshotSender, ...programs.roles },
+    roles: { ...ROLES, ...programs.roles },
     keepAlives: ['heartbeat', 'heartbeatReply', 'digests', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'server',
     timeouts: new Timeouts({

@@ -1,4 +1,4 @@
-import { setup } from '../../actors/xstate/library.ts';
+import { and, setup } from '../../actors/xstate/library.ts';
 import type { Statechart } from '../shared/statechart.ts';
 import * as deliveryAndCompaction from './delivery-and-compaction.ts';
 import * as elections from './elections.ts';
@@ -279,15 +279,27 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
     // The replica does not know yet that this server has stepped down.
     propose: { actions: 'refuseProposal' },
     preVote: [
-      { guard: 'hasLeader', actions: 'answerPreVote' },
-      { actions: ['answerPreVote', 'askSnapshot'] },
+      { guard: and(['wantsElection', 'isUpToDate', 'hasLeader']), actions: 'grantPreVote' },
+      { guard: and(['wantsElection', 'isUpToDate']), actions: ['grantPreVote', 'askSnapshot'] },
+      { guard: 'hasLeader', actions: 'denyPreVote' },
+      { actions: ['denyPreVote', 'askSnapshot'] },
     ],
     requestVote: [
       { guard: 'isDisruptive' },
-      { guard: 'isNewerTerm', target: '.follower.following', actions: ['adoptTerm', 'answerVote'] },
+      {
+        guard: and(['isNewerTerm', 'isUpToDate']),
+        target: '.follower.following',
+        actions: ['adoptTerm', 'grantVote'],
+      },
+      { guard: 'isNewerTerm', target: '.follower.following', actions: ['adoptTerm', 'denyVote'] },
       // Granting a vote resets the election timeout.
-      { guard: 'grantsVote', target: '.follower.following', reenter: true, actions: 'answerVote' },
-      { actions: 'answerVote' },
+      {
+        guard: and(['hasVoteLeft', 'isUpToDate']),
+        target: '.follower.following',
+        reenter: true,
+        actions: 'grantVote',
+      },
+      { actions: 'denyVote' },
     ],
     voteReply: { guard: 'isNewerTerm', target: '.follower.suspecting', actions: 'adoptTerm' },
     welcome: { guard: 'isForThisIncarnation', actions: 'becomeMember' },

@@ -24,6 +24,13 @@ export interface TwoPhaseCommitOptions {
 
 const NONCE_MAX = 2 ** 31 - 1;
 
+export const LEADER_ROLES: Program['roles'] = { coordinator, leader: groupCoordinator, validator };
+export const FOLLOWER_ROLES: Program['roles'] = {
+  participant,
+  follower: groupParticipant,
+  newcomer: joiningParticipant,
+};
+
 /** Returns a reference that a host can use to load the program of a two-phase commit node. */
 export function twoPhaseCommitProgram(options: TwoPhaseCommitOptions): ProgramReference {
   return { module: import.meta.url, options };
@@ -59,7 +66,7 @@ export const program: LoadProgram = (
       participants: followers,
     };
     return {
-      roles: { coordinator, leader: groupCoordinator, validator },
+      roles: LEADER_ROLES,
       start: [{ role: 'coordinator', input }],
     };
   }
@@ -71,7 +78,7 @@ export const program: LoadProgram = (
   const nonce = random.integer(1, NONCE_MAX);
   const input: JoiningInput = { state, nonce };
   return {
-    roles: { participant, follower: groupParticipant, newcomer: joiningParticipant },
+    roles: FOLLOWER_ROLES,
     start: state.membership.state === 'member' ? start : [...start, { role: 'newcomer', input }],
   };
 };

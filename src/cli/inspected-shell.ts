@@ -10,18 +10,25 @@ import { writeError } from './output/streams.ts';
 /** Runs a shell that has the command `inspect`. */
 export async function runInspectedShell(
   cluster: AnyCluster,
-  shell: Omit<ShellOptions, 'suggestions'> & Pick<ClusterShellOptions, 'module'>,
+  shell: Omit<ShellOptions, 'suggestions'> & Pick<ClusterShellOptions, 'module' | 'user'>,
   inspect: InspectArguments,
 ): Promise<number> {
   let server: InspectorServer | undefined;
   const open = async (): Promise<string> => {
-    server ??= await startPage(await anyClusterSession(cluster), inspect);
+    server ??= await startPage(
+      await anyClusterSession(cluster, shell.module, shell.user?.applications),
+      inspect,
+    );
     return server.url;
   };
   try {
     // Standard output has only the results of commands.
     if (inspect.inspect) writeError(`${await open()}\n`);
-    const interpreter = await ClusterShell.open(cluster, { inspect: open, module: shell.module });
+    const interpreter = await ClusterShell.open(cluster, {
+      inspect: open,
+      module: shell.module,
+      user: shell.user,
+    });
     return await runShell(interpreter, { ...shell, suggestions: interpreter.suggestions });
   } finally {
     await server?.[Symbol.asyncDispose]();

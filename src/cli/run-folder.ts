@@ -2,19 +2,18 @@ import { inert, inertLines } from '../../actors/support/inert.ts';
 import { isError } from '../../actors/support/realms.ts';
 import { UnreadableTextError } from '../errors.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exit-status.ts';
-import { drawComparison } from '../tools/scenario/compare.ts';
 import { BadScenarioError } from '../tools/scenario/errors.ts';
+import { drawMismatch, type Mismatch } from '../tools/scenario/expectation.ts';
 import { type PairOptions, runPair, type ScenarioPair, scenariosOf } from '../tools/scenario/folder.ts';
-import type { ComparedLine } from '../tools/scenario/line-diff.ts';
 import { colorsFor } from '../tools/shell/terminal.ts';
 
-type Result = 'passed' | 'differs' | 'failed' | 'bad';
+type Result = 'passed' | 'updated' | 'differs' | 'failed' | 'bad';
 
 interface Outcome {
   readonly result: Result;
   readonly tookMs: number;
-  /** The diff against the expected output. If the script could not finish, `error` is set instead. */
-  readonly comparison?: readonly ComparedLine[];
+  /** If the script could not finish, `error` is set instead. */
+  readonly mismatch?: Mismatch;
   readonly error?: string;
 }
 
@@ -27,7 +26,7 @@ interface FolderOptions extends PairOptions {
 export async function runFolder(folder: string, options: FolderOptions): Promise<number> {
   const pairs = scenariosOf(folder);
   if (pairs.length === 0) throw new UsageError(`no NAME.test files found in ${folder}`);
-  const tally: Record<Result, number> = { passed: 0, differs: 0, failed: 0, bad: 0 };
+  const tally: Record<Result, number> = { passed: 0, updated: 0, differs: 0, failed: 0, bad: 0 };
   const width = Math.max(...pairs.map(({ name }) => name.length));
   const startedMs = performance.now();
   for (const pair of pairs) {
@@ -38,16 +37,16 @@ export async function runFolder(folder: string, options: FolderOptions): Promise
   }
   if (!options.json) printTally(tally, performance.now() - startedMs);
   if (tally.bad > 0) return EXIT_BAD_INPUT;
-  return tally.passed === pairs.length ? EXIT_OK : EXIT_FAILED;
+  return tally.passed + tally.updated === pairs.length ? EXIT_OK : EXIT_FAILED;
 }
 
 async function runOne(pair: ScenarioPair, options: FolderOptions): Promise<Outcome> {
   const startedMs = performance.now();
   const took = () => performance.now() - startedMs;
   try {
-    const comparison = await runPair(pair, options);
-    if (comparison === undefined) return { result: 'passed', tookMs: took() };
-    return { result: 'differs', tookMs: took(), comparison };
+    const mismatch = await runPair(pair, options);
+    if (typeof mismatch !== 'object') return { result: mismatch ?? 'passed', tookMs: took() };
+    return { result: 'differs', tookMs: took(), mismatch };
   } catch (error) {
     options.signal.throwIfAborted();
     const message = isError(error) ? error.message : String(error);
@@ -56,28 +55,39 @@ async function runOne(pair: ScenarioPair, options: FolderOptions): Promise<Outco
   }
 }
 
-function printOutcome(
-  pair: ScenarioPair,
-  { result, tookMs, comparison, error }: Outcome,
-  width: number,
-): void {
+function printOutcome(pair: ScenarioPair, { result, tookMs, mismatch, error }: Outcome, width: number): void {
   const colors = colorsFor(process.stdout);
-  const word = result === 'passed' ? colors.green('pass') : colors.red(result === 'bad' ? 'bad ' : 'fail');
+  const fail = colors.red('fail');
+  const words = {
+    passed: colors.green('pass'),
+    updated: colors.yellow('new '),
+    differs: fail,
+    failed: fail,
+    bad: colors.red('bad '),
+  };
   process.stdout.write(
-    `${word}  ${inert(pair.name).padEnd(width)}  ${colors.dim(`${(tookMs / 1000).toFixed(2)} s`)}\n`,
+    `${words[result]}  ${inert(pair.name).padEnd(width)}  ${colors.dim(`${(tookMs / 1000).toFixed(2)} s`)}\n`,
   );
-  if (comparison !== undefined) process.stdout.write(`${indent(drawComparison(comparison, colors))}\n`);
+  if (mismatch !== undefined) process.stdout.write(`${indent(drawMismatch(mismatch, colors))}\n`);
   if (error !== undefined) process.stdout.write(`${indent(inertLines(error))}\n`);
 }
 
-function printJson(pair: ScenarioPair, { result, tookMs, comparison, error }: Outcome): void {
-  const differences = comparison?.filter(({ kind }) => kind !== 'same');
-  const row = { scenario: pair.name, result, tookMs: Math.round(tookMs), differences, error };
+function printJson(pair: ScenarioPair, { result, tookMs, mismatch, error }: Outcome): void {
+  const differences = mismatch?.comparison.filter(({ kind }) => kind !== 'same');
+  const row = {
+    scenario: pair.name,
+    result,
+    tookMs: Math.round(tookMs),
+    summary: mismatch?.summary,
+    differences,
+    error,
+  };
   process.stdout.write(`${inert(JSON.stringify(row))}\n`);
 }
 
-function printTally({ passed, differs, failed, bad }: Record<Result, number>, tookMs: number): void {
+function printTally({ passed, updated, differs, failed, bad }: Record<Result, number>, tookMs: number): void {
   const parts = [`${passed} passed`];
+  if (updated > 0) parts.push(`${updated} updated`);
   if (differs > 0) parts.push(`${differs} differ`);
   if (failed > 0) parts.push(`${failed} failed`);
   if (bad > 0) parts.push(`${bad} bad`);

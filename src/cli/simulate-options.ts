@@ -4,6 +4,7 @@ import { SIMULATED_PROTOCOL_NAMES } from '../tools/built-in-protocols.ts';
 import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from '../tools/simulation/faults/index.ts';
 import { loadProtocol } from '../tools/simulation/load-protocol.ts';
 import type { SimulatedProtocol } from '../tools/simulation/system.ts';
+import { partsOf } from '../traces/protocol-reference.ts';
 import { protocolAmong } from './protocol-option.ts';
 
 /** Parses `--protocol` into the name of a built-in protocol or the URL of a module. */
@@ -51,6 +52,7 @@ export async function protocolOf(reference: string): Promise<SimulatedProtocol> 
   try {
     return await loadProtocol(reference);
   } catch (error) {
-    throw new UsageError(`--protocol: ${isError(error) ? error.message : String(error)}`);
+    const options = partsOf(reference).application === undefined ? '--protocol: ' : '';
+    throw new UsageError(`${options}${isError(error) ? error.message : String(error)}`);
   }
 }

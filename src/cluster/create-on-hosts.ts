@@ -7,6 +7,7 @@ import { type StartProgramOptions, startProgramWith, storedNameOf } from './prog
 import { groupOptionsOf, type StartNodes, startOnThreads } from './start-on-threads.ts';
 import type { Testbed } from './testbed/testbed.ts';
 import { WatchdogLauncher } from './testbed/watchdog-launcher.ts';
+import { varied } from './variant-program.ts';
 
 /** Where the nodes of a cluster run. */
 export interface Hosting {
@@ -15,15 +16,24 @@ export interface Hosting {
    * neither a trace nor journals in memory. A testbed has its own temporary folders, and ignores `dataDir`.
    */
   readonly hosts?: boolean | Testbed | undefined;
+  /** The URL of a variant of the protocol, whose rules the nodes then follow. */
+  readonly variant?: string | undefined;
   /** Interrupts the start of processes. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Returns a function like `createCluster`, whose nodes run in the given place. */
 export function creatorOn(hosting: Hosting): typeof createCluster {
-  if (!hosting.hosts) return createCluster;
-  return ((options: Parameters<typeof createWith>[1]) =>
-    createWith(inProcesses(hosting), options, true)) as typeof createCluster;
+  const { hosts, variant } = hosting;
+  if (!hosts && variant === undefined) return createCluster;
+  return ((options: Parameters<typeof createWith>[1]) => {
+    const applications = 'application' in options ? [options.application].flat() : [];
+    const modules = [variant ?? [], applications.map(({ module }) => module)].flat();
+    const start = hosts ? inProcesses(hosting, modules) : startOnThreads;
+    const startVaried: StartNodes = (plan, ...others) =>
+      start({ ...plan, program: varied(plan.program, variant) }, ...others);
+    return createWith(startVaried, options, Boolean(hosts));
+  }) as typeof createCluster;
 }
 
 /** Starts all nodes of a user's program in the given place. */
@@ -36,18 +46,21 @@ export function startProgramOn(hosting: Hosting, options: StartProgramOptions): 
 export function createProcessHost(
   options: Omit<ProcessHostOptions, 'launcher' | 'transport'>,
   { dataDir, testbed }: { readonly dataDir?: string | undefined; readonly testbed?: Testbed },
+  loaded: readonly string[] = [],
 ): ProcessHost {
   const transport = transportOf(testbed?.network ?? {}, []);
   const { tlsFolder } = transport;
-  const launcher = new WatchdogLauncher({ testbed, dataDir, tlsFolder, module: options.program.module });
+  const modules = [options.program.module, ...loaded];
+  const launcher = new WatchdogLauncher({ testbed, dataDir, tlsFolder, modules });
   return new ProcessHost({ ...options, launcher, transport });
 }
 
-function inProcesses({ hosts, signal }: Hosting): StartNodes {
+/** @param modules The modules that the program loads, which all hosts must have. */
+function inProcesses({ hosts, signal }: Hosting, modules: readonly string[] = []): StartNodes {
   return async ({ nodes, program, protocol, flushesItself, events, threads }, makeGroup, start) => {
     signal?.throwIfAborted();
     const place = typeof hosts === 'object' ? { testbed: hosts } : { dataDir: threads.dataDir };
-    const host = createProcessHost({ nodes, program, protocol, flushesItself }, place);
+    const host = createProcessHost({ nodes, program, protocol, flushesItself }, place, modules);
     const group = makeGroup(host, groupOptionsOf(events), async () => {});
     const interrupt = (): void => void group.close();
     signal?.addEventListener('abort', interrupt);

@@ -18,6 +18,7 @@ import {
 import { THREAD_RULES } from './start-on-threads.ts';
 import type { TransactionCluster } from './transactions/transaction-cluster.ts';
 import type { CreateTransactionClusterOptions } from './transactions/transaction-options.ts';
+import { varied } from './variant-program.ts';
 
 /** The options of {@link joinCluster} that all protocols share. */
 export interface MemberOptions extends MemberPlace {
@@ -109,7 +110,12 @@ export function joinCluster<Name extends ProtocolName>(options: JoinInMemoryOpti
  * const store = openKeyValueStore(await member.client());
  */
 export function joinCluster<Name extends ProtocolName>(options: JoinClusterOptions<Name>): Promise<Cluster>;
-export async function joinCluster(options: AnyJoinOptions): Promise<AnyCluster> {
+export function joinCluster(options: AnyJoinOptions): Promise<AnyCluster> {
+  return joinVariant(options, undefined);
+}
+
+/** Like {@link joinCluster}. @param variant The URL of a variant of the protocol, whose rules this node then follows. */
+export async function joinVariant(options: AnyJoinOptions, variant: string | undefined): Promise<AnyCluster> {
   assertNotOnNodeThread();
   const isInMemory = (options as Partial<JoinInMemoryOptions> | undefined)?.journal === 'memory';
   checkMemberOptions(options, {
@@ -127,7 +133,11 @@ export async function joinCluster(options: AnyJoinOptions): Promise<AnyCluster> 
     // Only a replicated log leaves a joining node out of its initial members.
     const isLog = options.protocol !== '2pc' && options.protocol !== 'eventual';
     const plan = planOf(options, isLog ? initialMembersOf(all, options) : all, true);
-    return { ...plan, make: (host, group, afterwards) => clusterOf(plan.protocol, host, group, afterwards) };
+    return {
+      ...plan,
+      program: varied(plan.program, variant),
+      make: (host, group, afterwards) => clusterOf(plan.protocol, host, group, afterwards),
+    };
   });
 }
 

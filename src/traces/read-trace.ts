@@ -2,7 +2,7 @@ import { anyText, checkOption, type Rule, required } from '../../actors/support/
 import { isError } from '../../actors/support/realms.ts';
 import { linesOf } from '../support/text.ts';
 import { BadTraceError } from './errors.ts';
-import { movedModule } from './relative-module.ts';
+import { movedReference } from './relative-module.ts';
 import {
   type RunOutcome,
   TRACE_VERSION,
@@ -86,7 +86,7 @@ function readHeader(file: string, line: string, fail: (problem: string) => never
   if (typeof program !== 'string' || !isRun(run))
     return fail('the trace header does not describe a valid run');
   const moved =
-    run.world === 'simulated' ? { ...run, protocol: movedModule(file, run.protocol, value.module) } : run;
+    run.world === 'simulated' ? { ...run, protocol: movedReference(file, run.protocol, value) } : run;
   return { trace: 'synod', version, program, run: moved };
 }
 

@@ -3,7 +3,7 @@ import { BadOptionError } from '../errors.ts';
 import { checkOutput, type OutputKind } from '../support/output-file.ts';
 import { versionOfPackage } from '../support/version.ts';
 import { TraceFailedError } from './errors.ts';
-import { relativeModule } from './relative-module.ts';
+import { relativeModules } from './relative-module.ts';
 import { type RunOutcome, TRACE_VERSION, type TraceFileRecord, type TraceHeader } from './trace.ts';
 import { TraceLines } from './trace-lines.ts';
 
@@ -36,7 +36,7 @@ export class TraceFile implements Disposable {
       throw new BadOptionError('trace', path, `a writable file (${String(cause)})`);
     }
     const header: TraceHeader = { trace: 'synod', version: TRACE_VERSION, program: versionOfPackage(), run };
-    this.#write({ ...header, module: relativeModule(path, run.protocol) });
+    this.#write({ ...header, ...relativeModules(path, run.protocol) });
   }
 
   /** Writes an event. Events after {@link close} are ignored. */

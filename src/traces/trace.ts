@@ -19,7 +19,7 @@ export const TRACE_VERSION_MIN = 1;
 /** Describes a simulated experiment, with everything needed to rerun it. */
 export interface SimulatedRun {
   readonly world: 'simulated';
-  /** The name of a protocol, or the URL of a module that exports it as `protocol`. */
+  /** The name of a protocol, or the URL of a module that exports it as `protocol`. `with` and the URL of an application may follow. */
   readonly protocol: string;
   readonly seed: number;
   /**

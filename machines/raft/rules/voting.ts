@@ -1,5 +1,5 @@
 import type { Member } from '../configuration.ts';
-import { lastPosition, type Position } from '../log.ts';
+import type { Position } from '../log.ts';
 import type { PreVote, RequestVote } from '../messages.ts';
 import type { ServerContext } from '../server-context.ts';
 
@@ -12,27 +12,23 @@ export function isUpToDate(last: Position, other: Position): boolean {
 }
 
 /**
- * Vote granting (thesis, sections 3.4 and 3.6.1). A server votes for at most one candidate per term, and only
- * if the candidate's log is at least as up to date as its own. The caller must apply the term rule first.
+ * Vote granting (thesis, section 3.4). A server votes for at most one candidate per term. The statechart also requires
+ * {@link isUpToDate}.
  */
-export function grantsVote(
-  { term, votedFor, log }: ServerContext,
+export function hasVoteLeft(
+  { term, votedFor }: ServerContext,
   candidate: Member,
   request: RequestVote,
 ): boolean {
-  return (
-    request.term === term &&
-    (votedFor === undefined || votedFor === candidate) &&
-    isUpToDate(request.last, lastPosition(log))
-  );
+  return request.term === term && (votedFor === undefined || votedFor === candidate);
 }
 
 /**
- * Pre-vote (thesis, section 9.6). A server grants a pre-vote for a newer term if it has no active leader and
- * the candidate's log is at least as up to date as its own. Granting a pre-vote changes no state.
+ * Pre-vote (thesis, section 9.6). A server grants a pre-vote for a newer term if it has no active leader. The statechart
+ * also requires {@link isUpToDate}. Granting a pre-vote changes no state.
  */
-export function grantsPreVote(server: ServerContext, { term, last }: PreVote): boolean {
-  return term > server.term && !hasActiveLeader(server) && isUpToDate(last, lastPosition(server.log));
+export function wantsElection(server: ServerContext, { term }: PreVote): boolean {
+  return term > server.term && !hasActiveLeader(server);
 }
 
 /**

@@ -21,13 +21,15 @@ export interface ApplicationReference {
 export type LoadApplication = (options: unknown) => Promise<Application>;
 
 /**
- * Loads applications from their modules.
+ * Loads applications from their modules. The simulator passes the applications themselves, which are returned as they are.
  * @throws SynodError `SYNOD_UNKNOWN_APPLICATION` if a module does not export the named application.
  * @throws BadOptionError if no such export has the expected versions.
  */
 export async function loadApplications(references: readonly ApplicationReference[]): Promise<Application[]> {
   return Promise.all(
-    references.map(async ({ name, module, versions, options }) => {
+    references.map(async (reference) => {
+      if (isApplication(reference)) return reference;
+      const { name, module, versions, options } = reference;
       const exported = await importModule(module);
       if (options !== undefined) return (exported.application as LoadApplication)(options);
       const named = Object.values(exported)
@@ -60,7 +62,7 @@ function describe(versions: readonly Version[]): string {
     .join(' and a `previous` with ');
 }
 
-function isApplication(value: unknown): value is Application {
+export function isApplication(value: unknown): value is Application {
   if (typeof value !== 'object' || value === null) return false;
   const hasMethod = (name: string): boolean => typeof Reflect.get(value, name) === 'function';
   return 'name' in value && hasMethod('apply') && hasMethod('query');

@@ -3,7 +3,8 @@ import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
-import { looksLikePath } from '../../../actors/support/module-files.ts';
+import { looksLikePath, pathOf } from '../../../actors/support/module-files.ts';
+import { PROTOCOLS } from '../../cluster/protocols.ts';
 import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
@@ -30,7 +31,12 @@ import { BENCH_OPERATIONS, BENCH_PEERS, type BenchPeer, bench } from '../../tool
 import { benchEventual, EVENTUAL_OPERATIONS } from '../../tools/bench/eventual-bench.ts';
 import { hasEtcd } from '../../tools/bench/peers/etcd.ts';
 import { drawPlot, PLOT_FILE } from '../../tools/bench/plot.ts';
-import { RATED_OPERATIONS, type RateRow } from '../../tools/bench/rates.ts';
+import {
+  APPLICATION_OPERATIONS,
+  RATED_OPERATIONS,
+  type RateRow,
+  STORE_OPERATIONS,
+} from '../../tools/bench/rates.ts';
 import { benchSimulation } from '../../tools/bench/simulation-bench.ts';
 import { KEY_COUNT } from '../../tools/bench/workload.ts';
 import {
@@ -44,6 +50,10 @@ import {
   WORKLOAD_TOPOLOGIES,
   type WorkloadTopology,
 } from '../../tools/scenario/eventual/store-workload.ts';
+import { NoApplicationsError } from '../../tools/simulation/load-protocol.ts';
+import { loadWorkloads, type UserApplications } from '../../tools/simulation/user-applications.ts';
+import { resolveProtocol } from '../../tools/simulation/variant.ts';
+import { applicationOption } from '../application-option.ts';
 import type { ModuleBenchArguments } from '../bench-module.ts';
 import { benchFolderOf, benchModule, checkBenchFlags } from '../bench-module.ts';
 import { journalOption } from '../input.ts';
@@ -93,6 +103,9 @@ type AnyOperation = (typeof ALL_OPERATIONS)[number];
 
 interface BenchArguments {
   readonly protocol: readonly SimulatedProtocolName[];
+  /** The URL of a variant of the only protocol. */
+  readonly variant?: string | undefined;
+  readonly user?: UserApplications | undefined;
   readonly coordinator?: readonly CoordinatorKind[];
   readonly nodes?: number;
   readonly hosts?: number;
@@ -116,12 +129,16 @@ interface BenchArguments {
 
 type CommandArguments = Omit<BenchArguments, 'protocol'> &
   TestbedOptions &
-  Omit<ModuleBenchArguments, 'seconds'> & { readonly protocol: ReturnType<typeof protocolsOrModule> };
+  Omit<ModuleBenchArguments, 'seconds'> & {
+    readonly protocol: ReturnType<typeof protocolsOrModule>;
+    readonly application?: string;
+  };
 
 /** These operations are measured only if `--operations` names them. */
 const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'ycsb-a',
   'ycsb-b',
+  ...APPLICATION_OPERATIONS,
   'failover',
   'restart',
   'simulation',
@@ -135,7 +152,7 @@ const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
   paxos: LOG_OPERATIONS,
   raft: LOG_OPERATIONS,
   // No failover, because only node 0 can be the leader.
-  '2pc': [...RATED_OPERATIONS, 'restart'],
+  '2pc': [...STORE_OPERATIONS, 'restart'],
   eventual: EVENTUAL_OPERATIONS,
   actors: ACTOR_OPERATIONS,
 };
@@ -153,6 +170,11 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
       `protocols to measure: ${SIMULATED_PROTOCOL_NAMES.join(', ')}; or one module that exports a \`protocol\``,
       protocolsOrModule,
       ['paxos'] as const,
+    )
+    .addOption(
+      applicationOption(
+        `measure ${APPLICATION_OPERATIONS.join(' and ')} with the samples of this module, which exports a result of defineWorkload`,
+      ),
     )
     .option(
       '--coordinator <list>',
@@ -240,7 +262,9 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
         .default(60_000, '1m'),
     );
   return withNetworkOptions(withTestbedOptions(command)).action(
-    async ({ protocol, ...options }: CommandArguments) => {
+    async ({ protocol: reference, application, ...options }: CommandArguments) => {
+      const named = typeof reference === 'string' ? await resolveProtocol(reference) : undefined;
+      const protocol = named?.variant === undefined ? reference : [named.protocol as SimulatedProtocolName];
       const given = command.options.filter(
         (option) => command.getOptionValueSource(option.attributeName()) === 'cli',
       );
@@ -254,10 +278,42 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
       const testbed = hosts && { ...hosts, disk: options.data && resolve(options.data) };
       if (typeof protocol === 'string')
         setExitStatus(await benchModule(protocol, { seconds: SECONDS, ...options, testbed }));
-      else
-        setExitStatus(await interruptible((signal) => runBench({ ...options, protocol, testbed }, signal)));
+      else {
+        const isSized = named?.nodes === undefined || (options.nodes ?? options.hosts) !== undefined;
+        const plan = {
+          ...options,
+          ...(!isSized && { nodes: named.nodes }),
+          protocol,
+          variant: named?.variant,
+          testbed,
+        };
+        const complete = await withApplication(plan, application);
+        setExitStatus(await interruptible((signal) => runBench(complete, signal)));
+      }
     },
   );
+}
+
+/** Loads the module of `--application`, whose calls are then the default operations. */
+async function withApplication(options: BenchArguments, module: string | undefined): Promise<BenchArguments> {
+  if ((options.variant ?? module) !== undefined && options.operations?.includes('simulation'))
+    throw new UsageError(
+      '--operations simulation measures only the built-in protocols. `synod simulate` prints the rate of others',
+    );
+  const requested = among(options.operations ?? [], APPLICATION_OPERATIONS);
+  if (module === undefined) {
+    if (requested.length > 0) throw new UsageError(`--operations ${requested[0]} requires --application`);
+    return options;
+  }
+  const other = options.protocol.find((name) => !Object.hasOwn(PROTOCOLS, name));
+  if (other !== undefined) throw new NoApplicationsError(other);
+  if (options.peer !== undefined)
+    throw new UsageError('--peer cannot be combined with --application, which only Synod runs');
+  const user = await loadWorkloads(module);
+  const hasQueries = user.workloads.some(({ queries }) => queries.length > 0);
+  if (!hasQueries && requested.includes('query'))
+    throw new UsageError('--operations query requires a workload with `queries`');
+  return { operations: hasQueries ? APPLICATION_OPERATIONS : ['execute'], ...options, user };
 }
 
 /** Returns built-in names, or the URL of a module. */
@@ -307,7 +363,8 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   await using folder = await benchFolderOf(options);
   using bar = new ProgressBar();
   const rows: AnyRow[] = [];
-  const notes: string[] = [];
+  const notes =
+    options.variant === undefined ? [] : [`the nodes have followed the rules of ${pathOf(options.variant)}`];
   const note = (line: string) => void notes.push(line);
   for (const [index, system] of systems.entries()) {
     const progress = (what: string, done: number) =>

@@ -7,9 +7,11 @@ import { RecordedSession } from '../../tools/inspector/sessions/recorded-session
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
 import { traceExperiment } from '../../tools/simulation/record.ts';
 import { checkModuleOf, type Divergence, type Replayed, replay } from '../../tools/simulation/replay.ts';
+import { overridden, referenceOf } from '../../traces/protocol-reference.ts';
 import { readTrace } from '../../traces/read-trace.ts';
 import { showRecord, showValue } from '../../traces/show-record.ts';
 import { type RunOutcome, TRACE_VERSION, type Trace, type TraceFileRecord } from '../../traces/trace.ts';
+import { applicationOption } from '../application-option.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { eventNumber, integer, nodeCount } from '../option-values.ts';
@@ -28,6 +30,7 @@ interface ReplayArguments extends InspectArguments {
   readonly nodes?: number;
   readonly settings?: Readonly<Record<string, unknown>>;
   readonly protocol?: string;
+  readonly application?: string;
   readonly step: boolean;
   readonly until?: number;
   readonly verbose: boolean;
@@ -42,6 +45,7 @@ export function replayCommand(setExitStatus: (status: number) => void): Command 
     )
     .argument('[file]', 'file written by `synod simulate --trace FILE` or `synod search`')
     .option('--protocol <name>', 'run this protocol instead of the recorded one', protocolReference)
+    .addOption(applicationOption('run the application of this module instead of the recorded one'))
     .option(
       '--seed <number>',
       'replay the `synod simulate` run with this seed instead of a file',
@@ -68,9 +72,14 @@ async function replayRun(
 ): Promise<number> {
   if (path !== undefined && isOfKind(path, SAVED_RUN)) return replayWalk(path, options, signal);
   const trace = await traceOf(path, options, signal);
-  if (!options.inspect) return replayTrace(trace, options, signal);
   const { header } = trace;
-  const { protocol = header.run.protocol } = options;
+  const protocol = overridden(header.run.protocol, options);
+  if (!options.inspect)
+    return replayTrace(
+      trace,
+      { ...options, ...((options.protocol ?? options.application) && { protocol }) },
+      signal,
+    );
   const run = header.run.world === 'simulated' ? { ...header.run, protocol } : header.run;
   const shown = { ...trace, header: { ...header, run } };
   checkModuleOf(shown);
@@ -91,14 +100,14 @@ async function replayWalk(path: string, options: ReplayArguments, signal: AbortS
 
 async function traceOf(
   path: string | undefined,
-  { protocol = 'paxos', seed, faults, nodes, settings }: ReplayArguments,
+  { protocol = 'paxos', application, seed, faults, nodes, settings }: ReplayArguments,
   signal: AbortSignal,
 ): Promise<Trace> {
   if (path !== undefined && seed === undefined) return readTrace(nameOfInput(path), await readInput(path));
   if (path !== undefined || seed === undefined) throw new UsageError('specify either a trace file or --seed');
   const overrides = { ...(faults !== undefined && { faults }), ...(nodes !== undefined && { nodes }) };
   return traceExperiment(`seed ${seed}`, {
-    protocol,
+    protocol: referenceOf({ protocol, application }),
     seed,
     ...overrides,
     ...(settings && { settings }),

@@ -7,13 +7,14 @@ import type { TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { CLUSTER_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import { scriptSession } from '../../tools/inspector/sessions/script-session.ts';
-import { compareLines, drawComparison } from '../../tools/scenario/compare.ts';
-import { readExpected } from '../../tools/scenario/folder.ts';
+import { drawMismatch, isUpdateRequested, runExpecting } from '../../tools/scenario/expectation.ts';
 import type { Progress } from '../../tools/scenario/run-script.ts';
-import { parseScenario } from '../../tools/scenario/scenario.ts';
+import { loadScenario } from '../../tools/scenario/scenario.ts';
+import { loadUserCode } from '../../tools/scenario/user-code.ts';
 import { Master } from '../../tools/shell/master.ts';
 import { isTerminal, runShell } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
+import { applicationOption, CALLS_HELP } from '../application-option.ts';
 import { journalOption, nameOfInput, readInput, reading, STANDARD_INPUT } from '../input.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { withTlsOptions } from '../network-arguments.ts';
@@ -24,6 +25,7 @@ import { testbedIn, withTestbedOptions } from '../testbed-arguments.ts';
 
 interface RunArguments extends InspectArguments, TestbedOptions {
   readonly protocol?: string;
+  readonly application?: string;
   readonly journal: JournalKind;
   readonly hosts: boolean;
   readonly expect?: string;
@@ -44,17 +46,23 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
     .description('Run a scenario script on a new cluster and print its output.')
     .argument(
       '[path]',
-      'a script, - for standard input, or a folder in which each NAME.test is checked against NAME.sol; omit it at a terminal to type the commands',
+      'a script, or a folder in which each NAME.test is checked against NAME.sol (default: standard input; at a terminal, type the commands)',
     )
     .addOption(protocolOption(CLUSTER_PROTOCOL_NAMES, 'override the protocol that the script names'))
+    .addOption(applicationOption(CALLS_HELP))
     .addOption(journalOption())
     .option('--hosts', 'run each node in its own process instead of a thread; crashes use kill -9', false)
     .option('--expect <file>', 'compare the output with this file; exit with status 1 if it differs')
     .option('--trace <file>', 'write a trace of node events and messages to this file (single script only)')
     .option('--verbose', 'log each command and its effect to stderr', false)
-    .option('--json', 'print one JSON line per script (folder only)', false);
+    .option('--json', 'print one JSON line per script (folder only)', false)
+    .addHelpText(
+      'after',
+      '\nWith the environment variable SYNOD_UPDATE=1, the output is written to the .sol files.',
+    );
   return withTlsOptions(withTestbedOptions(command)).action(
-    async (path: string | undefined, options: RunArguments) => {
+    async (given: string | undefined, options: RunArguments) => {
+      const path = given ?? (process.stdin.isTTY ? undefined : STANDARD_INPUT);
       if (options.inspect)
         return setExitStatus(await interruptible((signal) => inspectScript(path, options, signal)));
       if (path === undefined && !isTerminal(process.stdin, process.stdout))
@@ -92,19 +100,18 @@ async function inspectScript(
       throw new UsageError(
         `--${name} cannot be combined with --inspect, which plays the script in the simulator`,
       );
-  await showPage(
-    await scriptSession(nameOfInput(path), await readInput(path), options.protocol),
-    options,
-    signal,
-  );
+  await showPage(await scriptSession(nameOfInput(path), await readInput(path), options), options, signal);
   return EXIT_OK;
 }
 
 async function runTyped(options: RunPlan, signal: AbortSignal): Promise<number> {
-  const { protocol, journal, hosts, trace } = options;
+  const { protocol, application, journal, hosts, trace } = options;
   for (const name of ['expect', 'json', 'verbose'] as const)
     if (options[name]) throw new UsageError(`--${name} requires the path of a script or a folder`);
-  await using master = new Master({ protocol, journal, hosts, trace, warn, signal });
+  await using master = new Master(
+    { protocol, application, journal, hosts, trace, warn, signal },
+    await loadUserCode('synod run', '', options),
+  );
   const { greeting, suggestions } = master;
   const { stdin: input, stdout: output, stderr: errors } = process;
   return await runShell(master, {
@@ -120,35 +127,29 @@ async function runTyped(options: RunPlan, signal: AbortSignal): Promise<number> 
 
 async function runPath(path: string, options: RunPlan, signal: AbortSignal): Promise<number> {
   const watch = options.verbose ? progressPrinter() : undefined;
+  const { protocol, application, journal, hosts, trace, expect } = options;
+  const running = { journal, hosts, signal, watch, warn };
+  const updates = isUpdateRequested();
   if (path !== STANDARD_INPUT && (await isFolder(path))) {
     if (options.expect !== undefined)
       throw new UsageError(
         '--expect requires a single script. Scripts in a folder are compared with their NAME.sol files',
       );
     if (options.trace !== undefined) throw new UsageError('--trace requires a single script, not a folder');
-    const { protocol, journal, hosts } = options;
-    return runFolder(path, { protocol, journal, hosts, json: options.json, signal, watch, warn });
+    return runFolder(path, { ...running, protocol, application, updates, json: options.json });
   }
   if (options.json) throw new UsageError('--json requires a folder. A single script prints its own output');
 
-  const scenario = parseScenario(nameOfInput(path), await readInput(path), options.protocol);
-  const expected = options.expect === undefined ? undefined : await readExpected(options.expect);
-  const printed: string[] = [];
-  await scenario.run({
-    journal: options.journal,
-    hosts: options.hosts,
-    trace: options.trace,
-    signal,
-    watch,
-    warn,
-    print: (line) => {
-      writeOut(`${inert(line)}\n`);
-      if (expected !== undefined) printed.push(line);
-    },
-  });
-  const comparison = expected && compareLines(expected, printed);
-  if (comparison === undefined) return EXIT_OK;
-  process.stderr.write(`${drawComparison(comparison, colorsFor(process.stderr))}\n`);
+  const scenario = await loadScenario(nameOfInput(path), await readInput(path), { protocol, application });
+  const print = (line: string): void => writeOut(`${inert(line)}\n`);
+  if (expect === undefined) {
+    await scenario.run({ ...running, trace, print });
+    return EXIT_OK;
+  }
+  const mismatch = await runExpecting(scenario, expect, { ...running, trace, print, updates });
+  if (mismatch === 'updated') writeError(`synod: wrote ${expect}\n`);
+  if (typeof mismatch !== 'object') return EXIT_OK;
+  process.stderr.write(`${drawMismatch(mismatch, colorsFor(process.stderr))}\n`);
   return EXIT_FAILED;
 }
 

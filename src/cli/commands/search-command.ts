@@ -16,7 +16,10 @@ import type { WholeSchedule } from '../../tools/simulation/search/schedule.ts';
 import type { Failing } from '../../tools/simulation/search/shrink.ts';
 import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
 import { UndecidedRuns } from '../../tools/simulation/swarm/undecided-runs.ts';
+import { isVariant } from '../../tools/simulation/variant.ts';
+import { referenceOf } from '../../traces/protocol-reference.ts';
 import { TRACE_FILE } from '../../traces/trace-file.ts';
+import { applicationOption, WORKLOAD_HELP } from '../application-option.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { counted } from '../output/explore-report.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
@@ -33,6 +36,7 @@ const INTERRUPTED =
 
 interface SearchArguments {
   readonly protocol: string;
+  readonly application?: string;
   readonly runs?: number;
   readonly until?: number;
   readonly seed: number;
@@ -55,6 +59,7 @@ export function searchCommand(setExitStatus: (status: number) => void): Command 
       protocolReference,
       'raft',
     )
+    .addOption(applicationOption(`${WORKLOAD_HELP}, and take no random walks`))
     .option(
       '--until <time>',
       'stop after this time: 90s, 10m, 2h (default: 1m, unless --runs is set)',
@@ -72,7 +77,9 @@ export function searchCommand(setExitStatus: (status: number) => void): Command 
     .option('--trace <file>', 'trace file for a violation, for `synod replay` (default: a temporary file)')
     .option('--json', 'print the result as one JSON line', false)
     .action(async (options: SearchArguments) => {
-      setExitStatus(await interruptible((signal) => search(options, signal)));
+      setExitStatus(
+        await interruptible((signal) => search({ ...options, protocol: referenceOf(options) }, signal)),
+      );
     });
 }
 
@@ -157,9 +164,12 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
 }
 
 /** Walks are not counted in runs, choose their own faults, and need a protocol that the model checker knows. */
-function takesWalks({ protocol, runs, faults, nodes = 0 }: SearchArguments, loaded: object): boolean {
-  const hasModel = isBuiltIn(protocol) || 'definition' in loaded;
-  return hasModel && runs === undefined && faults === undefined && nodes <= LATE_NODES_MAX;
+function takesWalks({ protocol, runs, faults, nodes }: SearchArguments, loaded: object): boolean {
+  const variant = isVariant(loaded) ? loaded : undefined;
+  const hasModel = isBuiltIn(protocol) || 'definition' in loaded || variant !== undefined;
+  return (
+    hasModel && runs === undefined && faults === undefined && (nodes ?? variant?.nodes ?? 0) <= LATE_NODES_MAX
+  );
 }
 
 /** Takes the walks, and stops the simulations at a violation or an error. */

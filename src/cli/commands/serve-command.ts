@@ -3,15 +3,13 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
-import { importModule } from '../../../actors/support/import-module.ts';
 import type { FileUrl } from '../../../actors/support/module-files.ts';
 import { isFileUrl, moduleUrlOf } from '../../../actors/support/module-files.ts';
 import type { Application } from '../../../machines/replication/application/application.ts';
-import { withoutPrevious } from '../../../machines/replication/versions/application-versions.ts';
 import { BUILT_IN_APPLICATIONS } from '../../applications/built-in.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
-import { joinCluster, type MemberOptions, obstacleToMemory } from '../../cluster/join-cluster.ts';
+import { joinVariant, type MemberOptions, obstacleToMemory } from '../../cluster/join-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import type { NodeGroupOptions } from '../../cluster/node-group.ts';
 import { joinProgram } from '../../cluster/programs/join-program.ts';
@@ -24,7 +22,9 @@ import {
   type ClusterProtocolName,
   choiceOf,
 } from '../../tools/built-in-protocols.ts';
+import { loadUserApplications } from '../../tools/simulation/user-applications.ts';
 import { loadDefinedProtocol, programOf } from '../../tools/simulation/user-protocol/load-protocol.ts';
+import { resolveProtocol } from '../../tools/simulation/variant.ts';
 import { withConfigFile } from '../config-file.ts';
 import { journalOption } from '../input.ts';
 import {
@@ -98,7 +98,9 @@ export function serveCommand(setExitStatus: (status: number) => void): Command {
   });
 }
 
-async function serve(options: ServeArguments, signal: AbortSignal): Promise<number> {
+async function serve(given: ServeArguments, signal: AbortSignal): Promise<number> {
+  const { protocol, variant } = await resolveProtocol(given.protocol);
+  const options = { ...given, protocol, variant };
   const { node, members, data, listen, listenMetrics } = options;
   if (isFileUrl(options.protocol)) checkModuleOptions(options);
   if (
@@ -115,6 +117,8 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     'info',
     `node ${node} is starting ${options.nats === undefined ? `at ${members[node]}` : 'over NATS'}; data in ${data === undefined ? 'memory' : resolve(data)}`,
   );
+  if (variant !== undefined)
+    log('warn', `this node runs a variant of ${protocol}, so Synod guarantees nothing about its data`);
   const changes = new EventTarget();
   signal.addEventListener('abort', () => changes.dispatchEvent(new Event('change')), { once: true });
   const nodeOptions = {
@@ -175,12 +179,13 @@ async function joinModule(
 }
 
 function join(
-  options: ServeArguments,
+  { variant, ...options }: ServeArguments & { readonly variant: string | undefined },
   place: MemberPlace & NodeGroupOptions,
   application: readonly Application[],
   log: Log,
 ): Promise<AnyCluster> {
   const { protocol, coordinator, data, join: joins, discardDeferredUntil, replayWithVersion } = options;
+  const joinCluster = (joining: Parameters<typeof joinVariant>[0]) => joinVariant(joining, variant);
   const replicated = {
     joins,
     application,
@@ -225,16 +230,7 @@ async function handOver(member: Cluster, node: number, log: Log): Promise<void> 
 
 async function applicationsOf({ application: path }: ServeArguments): Promise<readonly Application[]> {
   if (path === undefined) return BUILT_IN_APPLICATIONS;
-  const exported = Object.values(await importModule(moduleUrlOf(path)));
-  const applications = withoutPrevious(exported.filter(isApplication));
-  if (applications.length === 0) throw new UsageError(`--application: ${path} exports no application`);
-  return applications;
-}
-
-function isApplication(value: unknown): value is Application {
-  return (
-    typeof value === 'object' && value !== null && 'apply' in value && 'query' in value && 'name' in value
-  );
+  return (await loadUserApplications(moduleUrlOf(path))).applications;
 }
 
 function positionList(text: string): Record<string, number> {

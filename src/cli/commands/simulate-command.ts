@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, interruptible, UsageError } from '../../support/exit-status.ts';
 import { checkOutput } from '../../support/output-file.ts';
 import { CLUSTER_PROTOCOL_NAMES, SIMULATED_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
@@ -9,12 +10,17 @@ import { simulatedProgramSession } from '../../tools/inspector/sessions/simulate
 import { pagePrompt } from '../../tools/shell/page-prompt.ts';
 import { faultThatExcludes } from '../../tools/simulation/draw.ts';
 import { FAULT_NAMES, type FaultName, type Strengths } from '../../tools/simulation/faults/index.ts';
+import { NoApplicationsError } from '../../tools/simulation/load-protocol.ts';
 import { type RecordOptions, recordExperiment } from '../../tools/simulation/record.ts';
 import { inspectCommandFor, simulateCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { Verdict } from '../../tools/simulation/swarm/examine.ts';
 import { type SwarmSettings, swarm } from '../../tools/simulation/swarm/swarm.ts';
+import { loadUserApplications } from '../../tools/simulation/user-applications.ts';
 import { isDefinedProtocol } from '../../tools/simulation/user-protocol/define-protocol.ts';
+import { isVariant } from '../../tools/simulation/variant.ts';
+import { referenceOf } from '../../traces/protocol-reference.ts';
 import { TRACE_FILE } from '../../traces/trace-file.ts';
+import { applicationOption, WORKLOAD_HELP } from '../application-option.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { ProgressBar } from '../output/progress-bar.ts';
@@ -31,6 +37,7 @@ import { faultList, protocolOf, protocolReference, settingList } from '../simula
 
 interface SimulateArguments extends InspectArguments {
   readonly protocol: string;
+  readonly application?: string;
   readonly seeds?: number;
   readonly seedFrom: number;
   readonly seed?: number;
@@ -54,6 +61,7 @@ export function simulateCommand(setExitStatus: (status: number) => void): Comman
       protocolReference,
       'paxos',
     )
+    .addOption(applicationOption(WORKLOAD_HELP))
     .option(
       '--seeds <count>',
       'number of seeds (default: 1000, or unlimited with --until)',
@@ -81,7 +89,9 @@ export function simulateCommand(setExitStatus: (status: number) => void): Comman
   ).action(async (options: SimulateArguments) => {
     setExitStatus(
       await interruptible((signal) =>
-        options.inspect ? inspect(options, signal) : simulate(options, signal),
+        options.inspect
+          ? inspect(options, signal)
+          : simulate({ ...options, protocol: referenceOf(options) }, signal),
       ),
     );
   });
@@ -92,14 +102,24 @@ async function inspect(options: SimulateArguments, signal: AbortSignal): Promise
   return EXIT_OK;
 }
 
-async function sessionOf({ protocol, seed = 1, nodes }: SimulateArguments): Promise<Session> {
-  const known = CLUSTER_PROTOCOL_NAMES.find((name) => name === protocol);
-  if (known !== undefined)
-    return simulatedClusterSession({ protocol: known, seed, nodes: nodes ?? 3, prompt: pagePrompt });
+async function sessionOf({ protocol, application, seed = 1, nodes }: SimulateArguments): Promise<Session> {
   const loaded = await protocolOf(protocol);
+  if (application !== undefined && loaded.withApplications === undefined)
+    throw new NoApplicationsError(loaded.name);
+  const { applications } = await loadUserApplications(application);
+  const common = { seed, applications, prompt: (cluster: AnyCluster) => pagePrompt(cluster, applications) };
+  const known = CLUSTER_PROTOCOL_NAMES.find((name) => name === protocol);
+  if (known !== undefined) return simulatedClusterSession({ ...common, protocol: known, nodes: nodes ?? 3 });
+  if (isVariant(loaded))
+    return simulatedClusterSession({
+      ...common,
+      protocol: loaded.of,
+      variant: protocol,
+      nodes: nodes ?? loaded.nodes ?? 3,
+    });
   if (isDefinedProtocol(loaded)) return simulatedProgramSession(loaded, seed, nodes);
   throw new UsageError(
-    `--inspect supports ${CLUSTER_PROTOCOL_NAMES.join(', ')}, and protocols from defineProtocol. For other protocols, inspect a trace with synod replay`,
+    `--inspect supports ${CLUSTER_PROTOCOL_NAMES.join(', ')}, and modules with defineProtocol or defineVariant. For other protocols, inspect a trace with synod replay`,
   );
 }
 

@@ -5,12 +5,12 @@ import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { FilesMissingError, SetAsideError } from '../../../actors/support/errors.ts';
 import { inertLines } from '../../../actors/support/inert.ts';
 import type { FileUrl } from '../../../actors/support/module-files.ts';
-import { isFileUrl } from '../../../actors/support/module-files.ts';
-import { BUILT_IN_APPLICATIONS } from '../../applications/built-in.ts';
+import { isFileUrl, pathOf } from '../../../actors/support/module-files.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
-import { creatorOn, startProgramOn } from '../../cluster/create-on-hosts.ts';
+import { creatorOn, type Hosting, startProgramOn } from '../../cluster/create-on-hosts.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
 import { programWarningEmitter } from '../../cluster/node-warnings.ts';
+import { PROTOCOLS } from '../../cluster/protocols.ts';
 import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
 import type { Testbed, TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
@@ -24,11 +24,19 @@ import {
 } from '../../tools/built-in-protocols.ts';
 import { isTerminal } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
+import { NoApplicationsError } from '../../tools/simulation/load-protocol.ts';
+import {
+  loadUserApplications,
+  type UserApplications,
+  withBuiltIns,
+} from '../../tools/simulation/user-applications.ts';
 import {
   defaultSizeOf,
   loadDefinedProtocol,
   programOf,
 } from '../../tools/simulation/user-protocol/load-protocol.ts';
+import { resolveProtocol } from '../../tools/simulation/variant.ts';
+import { applicationOption, CALLS_HELP } from '../application-option.ts';
 import { journalOption } from '../input.ts';
 import { type InspectArguments, withInspect } from '../inspect-option.ts';
 import { runInspectedShell } from '../inspected-shell.ts';
@@ -42,6 +50,7 @@ const HISTORY_FILE = 'shell-history';
 
 interface StartArguments extends InspectArguments, TestbedOptions {
   readonly protocol: ClusterProtocolName | FileUrl;
+  readonly application?: string;
   readonly nodes?: number;
   readonly coordinator?: CoordinatorKind;
   readonly journal: JournalKind;
@@ -56,6 +65,7 @@ export function startCommand(setExitStatus: (status: number) => void): Command {
       'Start a cluster in this process or on hosts, with an interactive shell to use it, inject faults and watch it.',
     )
     .addOption(protocolOption(CLUSTER_PROTOCOL_NAMES, 'protocol').default('paxos'))
+    .addOption(applicationOption(CALLS_HELP))
     .option(
       '--nodes <number>',
       'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc and paxos-commit, includes the leader (default: 3, or the first of the sizes of a module; with --on, at least one for each host)',
@@ -79,13 +89,22 @@ export function startCommand(setExitStatus: (status: number) => void): Command {
   );
 }
 
-async function start(options: StartArguments, signal: AbortSignal): Promise<number> {
+async function start(given: StartArguments, signal: AbortSignal): Promise<number> {
+  const { variant, ...named } = await resolveProtocol(given.protocol);
+  const options: StartArguments = {
+    ...(named.nodes !== undefined && { nodes: named.nodes }),
+    ...given,
+    protocol: named.protocol,
+  };
+  if (options.application !== undefined && !Object.hasOwn(PROTOCOLS, options.protocol))
+    throw new NoApplicationsError(options.protocol);
+  const user = await loadUserApplications(options.application);
   const { protocol, nodes = NODES, coordinator, journal, data, trace } = options;
   if (journal === 'memory' && data !== undefined)
     throw new UsageError('--data requires --journal lmdb. In-memory journals are not persisted');
   if (!isFileUrl(protocol) && choiceOf(protocol).protocol === '2pc' && nodes < TRANSACTION_NODES_MIN)
     throw new UsageError(`--protocol ${protocol} requires --nodes 2 or more: a leader and its followers`);
-  if (protocol !== '2pc' && coordinator !== undefined)
+  if (given.protocol !== '2pc' && coordinator !== undefined)
     throw new UsageError('--coordinator requires --protocol 2pc');
   if (options.on !== undefined && data !== undefined)
     throw new UsageError(
@@ -100,17 +119,19 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
     ...(trace === undefined ? {} : { trace }),
     ...events(),
   };
-  await using cluster = await clusterOf(options, clusterOptions, { hosts: testbed, signal });
+  await using cluster = await clusterOf(options, clusterOptions, { hosts: testbed, variant, signal }, user);
   // A terminal has this among its suggestions.
   const hint = isTerminal(process.stdin, process.stdout)
     ? ''
     : '\ntype `inspect` to watch the statecharts in a browser';
+  const changes = variant === undefined ? '' : `\nthe nodes follow the rules of ${pathOf(variant)}`;
   const shell = {
-    module: protocol,
+    module: isFileUrl(given.protocol) ? given.protocol : undefined,
+    user,
     input: process.stdin,
     output: process.stdout,
     errors: process.stderr,
-    greeting: `${greetingOf(options, cluster)}\n${describeStorage(journal, folder, testbed)}${hint}`,
+    greeting: `${greetingOf(options, cluster)}${changes}\n${describeStorage(journal, folder, testbed)}${hint}`,
     historyFile: data === undefined ? undefined : join(resolve(data), HISTORY_FILE),
     signal,
   };
@@ -121,7 +142,8 @@ async function start(options: StartArguments, signal: AbortSignal): Promise<numb
 async function clusterOf(
   options: StartArguments,
   clusterOptions: ThreadOptions & ClusterEvents,
-  hosting: { readonly hosts: Testbed | undefined; readonly signal: AbortSignal },
+  hosting: Hosting & { readonly hosts: Testbed | undefined },
+  { applications }: UserApplications,
 ): Promise<AnyCluster> {
   const { protocol, nodes = nodesOn(hosting.hosts, NODES), coordinator } = options;
   const create = creatorOn(hosting);
@@ -141,7 +163,7 @@ async function clusterOf(
     case 'eventual':
       return create({ ...choice, nodes, ...clusterOptions });
     default:
-      return create({ ...choice, nodes, application: BUILT_IN_APPLICATIONS, ...clusterOptions });
+      return create({ ...choice, nodes, application: withBuiltIns(applications), ...clusterOptions });
   }
 }
 

@@ -27,8 +27,8 @@ const RETRY = { pauseMsMin: 250, pauseMsMax: 4000, totalMs: 20_000 };
 export interface WatchdogLauncherOptions extends Pick<WatchdogSetup, 'dataDir' | 'tlsFolder'> {
   /** Undefined to run all nodes on this machine. */
   readonly testbed: Testbed | undefined;
-  /** The URL of the nodes' program. */
-  readonly module: string;
+  /** The URLs of the nodes' program, and of the modules that it loads. */
+  readonly modules: readonly string[];
 }
 
 interface DialedHost extends TestbedHost {
@@ -59,9 +59,9 @@ export class WatchdogLauncher implements Launcher {
   }
 
   async open(): Promise<void> {
-    const { testbed, module, dataDir, tlsFolder } = this.#options;
+    const { testbed, modules, dataDir, tlsFolder } = this.#options;
     const setup: WatchdogSetup = {
-      files: testbed === undefined ? {} : digestsOf([module]),
+      files: testbed === undefined ? {} : digestsOf(modules),
       execArgv: inheritedOptions(),
       nodeOptions: process.env.NODE_OPTIONS,
       tlsFolder,

@@ -6,9 +6,9 @@ import { arbitrate } from '../../../machines/eventual/versions/causality.ts';
 import { SERVER_ID_LIMIT, serverOf } from '../../../machines/eventual/versions/origin.ts';
 import { valueIn } from '../../../machines/eventual/versions/siblings.ts';
 import { type VectorClock, withCounter } from '../../../machines/eventual/versions/vector-clock.ts';
-import { type Sampler, sampleNode } from '../../tools/inspector/samples/sample-node.ts';
+import { type Sampler, sampleNode, valueText } from '../../tools/inspector/samples/sample-node.ts';
 import type { NodeSample, VersionSample, VersionsSample } from '../../tools/inspector/samples/samples.ts';
-import { contextOf, LATEST, valueText } from '../shared/sampling.ts';
+import { contextOf, LATEST } from '../shared/sampling.ts';
 
 /** The search for the latest keys goes back by this many writes of each server. */
 const WRITES_MAX = 1000;

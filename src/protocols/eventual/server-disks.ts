@@ -5,7 +5,7 @@ import type { Origin } from '../../../machines/eventual/versions/origin.ts';
 import { readSiblings } from '../../../machines/eventual/versions/siblings.ts';
 import type { VectorClock } from '../../../machines/eventual/versions/vector-clock.ts';
 import { type Ranges, WriteSet } from '../../../machines/eventual/versions/write-set.ts';
-import { Violation } from '../../tools/simulation/violation.ts';
+import { callEach, Violation } from '../../tools/simulation/violation.ts';
 import { type DiskListener, nodeOfDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import { follows, type Write, type WriteHistory, writesIn } from './write-history.ts';
 
@@ -76,7 +76,7 @@ export class ServerDisks {
     const disk = this.of(node);
     if (table === 'log') {
       const writes = writesIn(value);
-      for (const listener of this.#listeners) listener.logged?.(node, writes);
+      callEach(this.#listeners, (listener) => listener.logged?.(node, writes));
       for (const write of writes) this.#history.add(write);
       const overwritten = disk.dropLog(Number(number));
       disk.log(Number(number), writes);
@@ -107,7 +107,7 @@ export class ServerDisks {
 
   #dropped(node: string, removed: readonly Write[]): void {
     if (removed.length === 0) return;
-    for (const listener of this.#listeners) listener.dropped?.(node, removed, this.of(node));
+    callEach(this.#listeners, (listener) => listener.dropped?.(node, removed, this.of(node)));
   }
 
   #storePut(node: string, [table, key]: JournalKey, value: Uint8Array): void {
@@ -130,16 +130,16 @@ export class ServerDisks {
 
   #lost(node: string, lose: (disk: ServerDisk) => void): void {
     lose(this.of(node));
-    for (const listener of this.#listeners) listener.lost?.(node);
+    callEach(this.#listeners, (listener) => listener.lost?.(node));
   }
 
   #changed(node: string): void {
-    for (const listener of this.#listeners) listener.changed?.(node, this.of(node));
+    callEach(this.#listeners, (listener) => listener.changed?.(node, this.of(node)));
   }
 
   #received(node: string, run: Uint8Array): Write[] {
     return writesIn(run).map((write) => {
-      for (const listener of this.#listeners) listener.took?.(node, write);
+      callEach(this.#listeners, (listener) => listener.took?.(node, write));
       return this.#findWrite(node, write.origin, write.counter);
     });
   }

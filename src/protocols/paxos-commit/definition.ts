@@ -1,3 +1,4 @@
+import { rolesAmong } from '../../../machines/paxos-commit/program.ts';
 import type { BuiltInProtocol } from '../shared/built-in-protocol.ts';
 import { sampler } from '../transactions/sampler.ts';
 import { paxosCommitModel } from './model.ts';
@@ -9,4 +10,17 @@ export const protocol: BuiltInProtocol = {
   ...paxosCommit,
   model: paxosCommitModel,
   display: { view, sampler },
+  variable: {
+    get roles() {
+      return rolesAmong([]);
+    },
+    invariants: [
+      'a commit has all votes',
+      'agreement on the decision',
+      'ready keys are locked',
+      'promises are monotonic',
+      'votes are chosen',
+      'votes were cast',
+    ],
+  },
 };

@@ -3,6 +3,7 @@ import type { JournalKey } from '../../../actors/storage/journal.ts';
 import { toBallot, toPvalue } from '../../../machines/paxos/acceptor/acceptor-records.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../../../machines/paxos/ballot.ts';
 import type { Batch } from '../../../machines/replication/sessions/batch.ts';
+import { callEach } from '../../tools/simulation/violation.ts';
 import type { DiskListener } from '../../tools/simulation/watch/disk-watch.ts';
 
 /** Receives the records that acceptors write to disk. */
@@ -64,7 +65,7 @@ export class AcceptorDisks implements DiskListener {
     acceptor.incarnation = incarnation;
     if (isSame) return;
     for (const { ballot, slot, batch } of acceptor.current)
-      for (const listener of this.#listeners) listener.accepted?.(disk, ballot, slot, batch, incarnation);
+      callEach(this.#listeners, (listener) => listener.accepted?.(disk, ballot, slot, batch, incarnation));
   }
 
   #promised(disk: string, value: Uint8Array): void {
@@ -72,7 +73,7 @@ export class AcceptorDisks implements DiskListener {
     const ballot = toBallot(unpack(value));
     acceptor.promised = ballot;
     acceptor.current = [];
-    for (const listener of this.#listeners) listener.promised?.(disk, ballot);
+    callEach(this.#listeners, (listener) => listener.promised?.(disk, ballot));
   }
 
   #accepted(disk: string, value: Uint8Array): void {
@@ -81,7 +82,7 @@ export class AcceptorDisks implements DiskListener {
     const { incarnation, promised, current } = this.#acceptorOf(disk);
     if (promised !== undefined && compareBallots(ballot, promised) === 0) current.push(pvalue);
     if (incarnation === undefined) return;
-    for (const listener of this.#listeners) listener.accepted?.(disk, ballot, slot, batch, incarnation);
+    callEach(this.#listeners, (listener) => listener.accepted?.(disk, ballot, slot, batch, incarnation));
   }
 
   #acceptorOf(disk: string): Acceptor {

@@ -10,17 +10,20 @@ import { majorityOf } from '../../../machines/replication/sessions/batch.ts';
 import { type Sampler, sampleNode } from '../../tools/inspector/samples/sample-node.ts';
 import type { NodeSample, PaxosSample, Replies } from '../../tools/inspector/samples/samples.ts';
 import { actorsOf, appliedOnDisk, batchText, contextOf, LATEST, numbersUpTo } from '../shared/sampling.ts';
+import type { Quorums } from './quorums.ts';
 
 const COMMANDERS_MAX = 2;
 
-/** Samples a node for the inspector. */
-export function probe(contents: NodeContents): NodeSample {
-  return sampleNode(contents, () => ({ paxos: samplePaxos(contents) }));
+/** Samples a node for the inspector. @param quorums Those of a variant. */
+export function probe(contents: NodeContents, quorums?: Quorums): NodeSample {
+  return sampleNode(contents, () => ({ paxos: samplePaxos(contents, quorums) }));
 }
 
-export const sampler: Sampler = { module: import.meta.url, probe };
+export function samplerFor(quorums: Quorums | undefined): Sampler {
+  return { module: import.meta.url, options: quorums, probe: (contents) => probe(contents, quorums) };
+}
 
-function samplePaxos(contents: NodeContents): PaxosSample {
+function samplePaxos(contents: NodeContents, quorums: Quorums | undefined): PaxosSample {
   const { promised, pvalues } = readAcceptor(contents, LATEST);
   const replica = contextOf<PaxosReplicaContext>(contents, 'replica');
   const decided = numbersUpTo(replica?.log.highest ?? 0, LATEST).flatMap((slot) => {
@@ -39,7 +42,8 @@ function samplePaxos(contents: NodeContents): PaxosSample {
     })),
     applied: replica?.state.applied ?? appliedOnDisk(contents),
     decided,
-    replies: repliesOf(contents),
+    replies: repliesOf(contents, quorums),
+    ...(quorums && { quorum: quorums.phase2 }),
   };
 }
 
@@ -55,20 +59,20 @@ export function readAcceptor(contents: NodeContents, count: number): { promised:
 }
 
 /** Returns the replies of the node's scout, and of its oldest commanders. */
-export function repliesOf(contents: NodeContents): Replies[] {
-  const count = (label: string, { answered }: AckSet, nodes: readonly string[]): Replies => ({
+export function repliesOf(contents: NodeContents, quorums?: Quorums): Replies[] {
+  const count = (label: string, { answered }: AckSet, needed: number): Replies => ({
     label,
     from: [...answered.keys()],
-    needed: majorityOf(nodes.length),
+    needed,
   });
   return [
     ...actorsOf<ScoutContext>(contents, 'scout').map(({ context: { ballot, promised, nodes } }) =>
-      count(`scout, ballot ${ballotText(ballot)}`, promised, nodes),
+      count(`scout, ballot ${ballotText(ballot)}`, promised, quorums?.phase1 ?? majorityOf(nodes.length)),
     ),
     ...actorsOf<CommanderContext>(contents, 'commander')
       .slice(0, COMMANDERS_MAX)
       .map(({ context: { pvalue, accepted, nodes } }) =>
-        count(`commander, slot ${pvalue.slot}`, accepted, nodes),
+        count(`commander, slot ${pvalue.slot}`, accepted, quorums?.phase2 ?? majorityOf(nodes.length)),
       ),
   ];
 }

@@ -22,15 +22,16 @@ import {
   retainedByReplica,
   sizesOfLogs,
 } from '../replicated-log/log-protocol.ts';
-import { ReplicatedLogSystem } from '../replicated-log/replicated-log-system.ts';
+import { simulatedLog } from '../replicated-log/replicated-log-system.ts';
 import { forPaxos } from '../shared/instruments.ts';
 import { nonZero } from '../shared/watched-world.ts';
 import { paxosInvariants } from './invariants/index.ts';
+import { majoritiesOf } from './quorums.ts';
 
 export const paxosLog: LogProtocol<'paxos'> = {
   name: 'paxos',
   settings: PAXOS_RULE,
-  invariants: paxosInvariants,
+  invariants: (nodes, runCheck) => paxosInvariants(majoritiesOf(nodes.length), runCheck),
   roles: () => new PaxosRoles(),
 };
 
@@ -172,7 +173,7 @@ function contextsOf(node: LiveActors) {
 }
 
 /** Simulates Multi-Paxos. */
-export const paxos: SimulatedProtocol = {
+export const paxos: SimulatedProtocol = simulatedLog(paxosLog, {
   ...BUILT_IN,
   name: 'paxos',
   faults: LOG_FAULTS,
@@ -180,5 +181,4 @@ export const paxos: SimulatedProtocol = {
   sizes: sizesOfLogs,
   abstraction: paxosAbstraction,
   settings: PAXOS_RULE,
-  create: (options) => new ReplicatedLogSystem(paxosLog, options),
-};
+});

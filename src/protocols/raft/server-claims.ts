@@ -41,8 +41,8 @@ export class ServerClaims {
     for (const action of Object.keys(program.roles.server!.implementations.actions)) {
       replaceAction(program, 'server', action, (args, original) => {
         const effects = original(args);
+        this.#runCheck(() => commits.acted(args.context, args.event.type));
         this.#runCheck(() => {
-          commits.acted(args.context, args.event.type);
           this.#checkEffects(args, effects);
           this.#reads.acted(args.context);
         });

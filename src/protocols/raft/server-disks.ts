@@ -2,6 +2,7 @@ import { unpack } from '../../../actors/encoding/codec.ts';
 import type { JournalKey } from '../../../actors/storage/journal.ts';
 import type { Configuration, Member } from '../../../machines/raft/configuration.ts';
 import type { Entry, Position } from '../../../machines/raft/log.ts';
+import { callEach } from '../../tools/simulation/violation.ts';
 import type { DiskListener } from '../../tools/simulation/watch/disk-watch.ts';
 
 /** Receives the records that Raft servers write to disk. */
@@ -33,22 +34,22 @@ export class ServerDisks implements DiskListener {
     if (table === 'entry') {
       const [index, term, configuration, ...batch] = unpack(value) as StoredEntry;
       const entry: Entry = { term, batch, ...(configuration === null ? {} : { configuration }) };
-      for (const listener of this.#listeners) listener.stored?.(disk, index, entry);
+      callEach(this.#listeners, (listener) => listener.stored?.(disk, index, entry));
     } else if (table === 'raft' && second === 'vote') {
       const [term, votedFor] = unpack(value) as [number, string | null];
-      for (const listener of this.#listeners) listener.voted?.(disk, term, votedFor ?? undefined);
+      callEach(this.#listeners, (listener) => listener.voted?.(disk, term, votedFor ?? undefined));
     } else if (table === 'raft' && second === 'member') {
       const member = unpack(value) as Member | null;
-      if (member !== null) for (const listener of this.#listeners) listener.named?.(disk, member);
+      if (member !== null) callEach(this.#listeners, (listener) => listener.named?.(disk, member));
     } else if (table === 'raft' && second === 'base') {
       const [index, term] = unpack(value) as [number, number];
-      for (const listener of this.#listeners) listener.based?.(disk, { index, term });
+      callEach(this.#listeners, (listener) => listener.based?.(disk, { index, term }));
     }
   }
 
   deleted(disk: string, [table]: JournalKey, value: Uint8Array): void {
     if (table !== 'entry') return;
     const [index] = unpack(value) as StoredEntry;
-    for (const listener of this.#listeners) listener.removed?.(disk, index);
+    callEach(this.#listeners, (listener) => listener.removed?.(disk, index));
   }
 }

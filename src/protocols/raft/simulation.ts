@@ -29,7 +29,7 @@ import {
   retainedByReplica,
   sizesOfLogs,
 } from '../replicated-log/log-protocol.ts';
-import { ReplicatedLogSystem } from '../replicated-log/replicated-log-system.ts';
+import { simulatedLog } from '../replicated-log/replicated-log-system.ts';
 import { forRaft } from '../shared/instruments.ts';
 import { nonZero } from '../shared/watched-world.ts';
 import { raftInvariants } from './invariants/index.ts';
@@ -188,7 +188,7 @@ export class RaftRoles implements LogRoles {
   }
 }
 
-export const raft: SimulatedProtocol = {
+export const raft: SimulatedProtocol = simulatedLog(raftLog, {
   ...BUILT_IN,
   name: 'raft',
   faults: [...LOG_FAULTS, 'members'],
@@ -196,5 +196,4 @@ export const raft: SimulatedProtocol = {
   sizes: sizesOfLogs,
   abstraction: raftAbstraction,
   settings: RAFT_RULE,
-  create: (options) => new ReplicatedLogSystem(raftLog, options),
-};
+});

@@ -23,6 +23,8 @@ export interface LogProtocol<Name extends ProtocolName = ProtocolName> {
     isRemoved: (node: string) => boolean,
   ): LogInvariants;
   roles(): LogRoles;
+  /** Set if progress needs this many nodes, besides a majority. */
+  readonly quorumMax?: number;
 }
 
 /** The safety invariants of a log, which must hold at all times under any fault. */

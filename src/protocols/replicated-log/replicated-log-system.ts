@@ -14,12 +14,16 @@ import {
 } from '../../tools/simulation/experiment-defaults.ts';
 import type { Injector } from '../../tools/simulation/faults/fault.ts';
 import { pick } from '../../tools/simulation/pick.ts';
-import type { Majorities, System, SystemOptions } from '../../tools/simulation/system.ts';
+import { NOTHING_ACCEPTED } from '../../tools/simulation/swarm/undecided-runs.ts';
+import type { Majorities, SimulatedProtocol, System, SystemOptions } from '../../tools/simulation/system.ts';
+import { nameWith, type UserApplications } from '../../tools/simulation/user-applications.ts';
 import { difference, Violation } from '../../tools/simulation/violation.ts';
 import { hasDamagedDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import type { Instrument } from '../../tools/simulation/watch/instrumented-program.ts';
+import type { ClientLoop } from '../shared/client-loop.ts';
 import { ClusterSystem } from '../shared/watched-world.ts';
 import { Administrator } from './administrator.ts';
+import { ApplicationCaller } from './applications/application-caller.ts';
 import { ClientHistory } from './client-history.ts';
 import { HardRepair } from './hard-repair.ts';
 import { checkExactlyOnceInOrder } from './invariants/exactly-once-in-order.ts';
@@ -60,6 +64,8 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   readonly #administrator: Administrator | undefined;
   readonly #isWrittenLate: boolean;
   readonly #workloads: Workload[] = [];
+  readonly #callers: ApplicationCaller[] = [];
+  readonly #quorumMax: number;
   readonly #clients: Client[] = [];
   readonly #history = new ClientHistory(this.host.clock);
   readonly #restores: Restores | undefined;
@@ -75,7 +81,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
   #administration: Promise<unknown> = Promise.resolve();
   #entries = 0;
 
-  constructor(protocol: LogProtocol, options: SystemOptions) {
+  constructor(protocol: LogProtocol, options: SystemOptions, user?: UserApplications) {
     const { seed, nodes, faults, world, settings, instruments } = options;
     const random = derivedRandom(seed, 'system');
     const removed = derivedRandom(seed, 'ghosts');
@@ -106,10 +112,12 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
       settings: drawn,
       keepsRemoved: () => removed.next() < 0.5,
       instruments: [...instruments, ...watchers],
+      user,
       isCopied,
       isComplete: true,
     });
     super(options, cluster);
+    this.#quorumMax = protocol.quorumMax ?? 0;
     this.#roles = protocol.roles();
     this.#valueLength = drawValueLength(drawn, sizes);
     this.#random = random;
@@ -149,6 +157,10 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
       calls: this.#history.calls,
       entries: this.#entries,
       reigns: this.#roles.leaderships.length,
+      ...(this.#callers.length > 0 && {
+        accepted: this.#total('accepted'),
+        rejected: this.#total('rejected'),
+      }),
       ...(this.#restores && { restores: this.#restores.count }),
       ...(administrator === undefined
         ? {}
@@ -158,6 +170,14 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
             ghosts: this.host.removed.length,
           }),
     };
+  }
+
+  get undecided(): string | undefined {
+    return this.#callers.length > 0 && this.#total('accepted') === 0 ? NOTHING_ACCEPTED : undefined;
+  }
+
+  #total(outcome: 'accepted' | 'rejected'): number {
+    return this.#callers.reduce((sum, caller) => sum + caller[outcome], 0);
   }
 
   get injections() {
@@ -172,12 +192,12 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     suffice: (nodes) =>
       this.#quorums.every((quorum) => {
         const present = quorum.filter((node) => nodes.includes(node) && this.#isIntact(node));
-        return 2 * present.length > quorum.length;
+        return 2 * present.length > quorum.length && present.length >= this.#quorumMax;
       }),
     serve: () => {
       const served = this.#serveNewClient();
       // An overloaded leader rejects commands, and may reject those of the same client for as long as the load lasts.
-      for (const workload of this.#workloads) workload.holdUntil(served);
+      for (const loop of [...this.#workloads, ...this.#callers]) loop.holdUntil(served);
       return served;
     },
   };
@@ -237,7 +257,8 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     // This copy has no session yet.
     this.#restores?.copy();
     for (let count = random.integer(1, CLIENTS_MAX); count > 0; count--) await this.#connect();
-    for (const workload of this.#workloads) this.#run(workload);
+    await this.#connectCallers();
+    for (const loop of [...this.#workloads, ...this.#callers]) this.#run(loop);
     if (this.#administrator !== undefined)
       this.#administration = this.violations.watch(this.#administrator.run());
   }
@@ -269,13 +290,32 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     return workload;
   }
 
-  #run(workload: Workload): void {
-    this.#work.push(this.violations.watch(workload.run()));
+  async #connectCallers(): Promise<void> {
+    for (const checked of this.world.checkedApplications) {
+      for (const workload of checked.workloads) {
+        const client = await this.world.cluster.client({ timeoutMs: LONG_TIMEOUT_MS });
+        const random = derivedRandom(this.options.seed, 'application', this.#callers.length);
+        this.#clients.push(client);
+        this.#callers.push(
+          new ApplicationCaller({
+            client,
+            name: checked.plain.name,
+            workload,
+            random,
+            clock: this.host.clock,
+          }),
+        );
+      }
+    }
+  }
+
+  #run(loop: ClientLoop): void {
+    this.#work.push(this.violations.watch(loop.run()));
   }
 
   async finish(): Promise<void> {
     this.#isFinishing = true;
-    for (const workload of this.#workloads) workload.stop();
+    for (const loop of [...this.#workloads, ...this.#callers]) loop.stop();
     this.#administrator?.stop();
     await this.#administration;
     // A distant client may be waiting for a non-member, which no longer responds.
@@ -440,6 +480,20 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
       await pause(this.host.clock, POLL_MS);
     }
   }
+}
+
+/** Completes the description of a protocol with a replicated log for experiments. */
+export function simulatedLog(
+  log: LogProtocol,
+  description: Omit<SimulatedProtocol, 'create'>,
+  user?: UserApplications,
+): SimulatedProtocol {
+  return {
+    ...description,
+    create: (options) => new ReplicatedLogSystem(log, options, user),
+    withApplications: (added) =>
+      simulatedLog(log, { ...description, name: nameWith(description.name, added) }, added),
+  };
 }
 
 /** Crashes and restarts the removed nodes that are still running. */

@@ -1,6 +1,7 @@
 import type { JournalKey } from '../../../actors/storage/journal.ts';
 import type { MemoryDisk } from '../../../actors/storage/memory-journal.ts';
 import { decodeHeader, type StateHeader } from '../../../machines/replication/state-records.ts';
+import { callEach } from '../../tools/simulation/violation.ts';
 import { type DiskListener, nodeOfDisk } from '../../tools/simulation/watch/disk-watch.ts';
 
 /** Receives the state headers that replicas write to their stores. */
@@ -21,11 +22,11 @@ export class StateDisks implements DiskListener {
 
   put(disk: string, [table]: JournalKey, value: Uint8Array, on: MemoryDisk): void {
     if (table !== 'state') return;
-    for (const listener of this.#listeners) listener.applied(disk, decodeHeader(value), on);
+    callEach(this.#listeners, (listener) => listener.applied(disk, decodeHeader(value), on));
   }
 
   deleted(disk: string, [table]: JournalKey): void {
-    if (table === 'state') for (const listener of this.#listeners) listener.discarded?.(disk);
+    if (table === 'state') callEach(this.#listeners, (listener) => listener.discarded?.(disk));
   }
 }
 

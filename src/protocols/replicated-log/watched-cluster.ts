@@ -17,12 +17,14 @@ import { PROTOCOLS } from '../../cluster/protocols.ts';
 import { TimeoutError } from '../../errors.ts';
 import { Runner } from '../../tools/simulation/runner.ts';
 import type { SimulatedWorld } from '../../tools/simulation/system.ts';
+import { NO_APPLICATIONS, type UserApplications } from '../../tools/simulation/user-applications.ts';
 import { violationIn } from '../../tools/simulation/violation.ts';
 import { type DiskListener, watchDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import { type Instrument, instrumentedProgram } from '../../tools/simulation/watch/instrumented-program.ts';
 import type { RunCheck } from '../../tools/simulation/watch/violation-recorder.ts';
 import { forReplicas, type OpenReplica } from '../shared/instruments.ts';
 import { WatchedWorld } from '../shared/watched-world.ts';
+import { CheckedApplication } from './applications/checked-application.ts';
 import { type DiskCopy, DiskHistory } from './disk-history.ts';
 import { EqualStates } from './invariants/equal-states.ts';
 import { FinalOutcomes } from './invariants/final-outcomes.ts';
@@ -37,6 +39,8 @@ export interface WatchedClusterOptions extends SimulatedWorld {
   readonly nodes: number;
   readonly settings?: Partial<PaxosSettings & RaftSettings>;
   readonly instruments?: readonly Instrument[];
+  /** The applications of a user, which run beside the others. */
+  readonly user?: UserApplications | undefined;
   /**
    * Returns whether a node keeps running after it is removed from the cluster. By default, removed nodes
    * stop.
@@ -65,10 +69,11 @@ interface Watchers {
 export class WatchedCluster extends WatchedWorld {
   readonly host: HostWithRemovedNodes;
   readonly cluster: Cluster;
+  readonly checkedApplications: readonly CheckedApplication[];
   readonly #runner: Runner;
   readonly #program: Disposable;
   readonly #createWatchers: () => Watchers;
-  readonly #states = new StatesFollowTheLog(APPLICATIONS);
+  readonly #states: StatesFollowTheLog;
   readonly #outcomes = new FinalOutcomes();
   /** The nodes that have installed a snapshot. */
   readonly #installed = new Set<string>();
@@ -84,6 +89,7 @@ export class WatchedCluster extends WatchedWorld {
       nodes,
       settings = {},
       instruments = [],
+      user = NO_APPLICATIONS,
       keepsRemoved = () => false,
       isCopied = false,
       isComplete = false,
@@ -91,7 +97,16 @@ export class WatchedCluster extends WatchedWorld {
     } = options;
     const names = Array.from({ length: nodes }, (_, node) => String(node));
     const { runCheck } = this.violations;
-    const applications = APPLICATIONS.map(({ name, module }) => ({ name, module }));
+    const checked = user.applications.map((own) => {
+      const isTaken = APPLICATIONS.some(({ name }) => name === own.name);
+      return new CheckedApplication(own, isTaken ? `your-${own.name}` : own.name, user.workloads, runCheck);
+    });
+    this.checkedApplications = checked;
+    this.#states = new StatesFollowTheLog([...APPLICATIONS, ...checked.map(({ plain }) => plain)]);
+    const applications = [
+      ...APPLICATIONS.map(({ name, module }) => ({ name, module })),
+      ...checked.map(({ watched }) => watched),
+    ];
     const reference = PROTOCOLS[protocol.name].program({ nodes: names, applications, settings });
     const watchers: Instrument[] = [
       ...instruments,
@@ -102,7 +117,7 @@ export class WatchedCluster extends WatchedWorld {
     ];
     const load = (context: ProgramContext) => {
       const { node, store } = context;
-      const loadPlain = () => loadProgram(structuredClone(reference), context);
+      const loadPlain = () => loadProgram(reference, context);
       return (
         this.#storeLimits.get(node)?.impose(store, this.host.storeDiskOf(node), loadPlain) ?? loadPlain()
       );

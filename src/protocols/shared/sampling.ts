@@ -1,14 +1,13 @@
 import { roleOf } from '../../../actors/core/address.ts';
-import { inspectable } from '../../../actors/core/inspection/inspection.ts';
 import type { NodeContents } from '../../../actors/core/inspection/probe.ts';
 import type { Batch } from '../../../machines/replication/sessions/batch.ts';
 import { decodeChunk, type NamedOperation } from '../../../machines/replication/sessions/command.ts';
 import { decodeHeader, HEADER_KEY } from '../../../machines/replication/state-records.ts';
+import { valueText } from '../../tools/inspector/samples/sample-node.ts';
 
 /** A sample has this many entries, slots, transactions or keys. The page shows fewer, because the nodes differ in their latest. */
 export const LATEST = 12;
 
-const TEXT_LENGTH_MAX = 60;
 const OPERATIONS_MAX = 3;
 
 /** Decoding a larger chunk would delay the node. */
@@ -62,15 +61,6 @@ export function batchText(batch: Batch): string {
 export function listText<Item>(items: readonly Item[], textOf: (item: Item) => string): string {
   const more = items.length > OPERATIONS_MAX ? [`${items.length - OPERATIONS_MAX} more`] : [];
   return valueText([...items.slice(0, OPERATIONS_MAX).map(textOf), ...more].join('; '));
-}
-
-export function valueText(value: unknown): string {
-  const plain = inspectable(value);
-  const text =
-    typeof plain === 'object'
-      ? JSON.stringify(plain, (_, part) => (typeof part === 'bigint' ? String(part) : part))
-      : String(plain);
-  return text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX - 1)}…` : text;
 }
 
 function operationText([application, operation]: NamedOperation): string {

@@ -9,6 +9,7 @@ import {
   type Entry,
   VersionedStore,
 } from '../../../machines/two-phase-commit/participant/versioned-store.ts';
+import { callEach } from '../../tools/simulation/violation.ts';
 import { type DiskListener, nodeOfDisk } from '../../tools/simulation/watch/disk-watch.ts';
 import { watchActions } from '../../tools/simulation/watch/instrumented-program.ts';
 import type { OpenTwoPhaseCommit } from '../shared/instruments.ts';
@@ -30,16 +31,16 @@ export class GroupDisks implements DiskListener {
 
   put(disk: string, key: JournalKey, value: Uint8Array): void {
     if (key[0] !== 'group') return;
-    for (const listener of this.#listeners) listener.recorded?.(disk, recordIn(key, value));
+    callEach(this.#listeners, (listener) => listener.recorded?.(disk, recordIn(key, value)));
   }
 
   deleted(disk: string, key: JournalKey, value: Uint8Array): void {
     if (key[0] !== 'group') return;
-    for (const listener of this.#listeners) listener.removed?.(disk, recordIn(key, value));
+    callEach(this.#listeners, (listener) => listener.removed?.(disk, recordIn(key, value)));
   }
 
   lost(disk: string): void {
-    for (const listener of this.#listeners) listener.lost?.(disk);
+    callEach(this.#listeners, (listener) => listener.lost?.(disk));
   }
 }
 

@@ -7,14 +7,14 @@ import type { ParticipantContext } from '../../../machines/two-phase-commit/part
 import { VersionedStore } from '../../../machines/two-phase-commit/participant/versioned-store.ts';
 import type { Transaction } from '../../../machines/two-phase-commit/transaction.ts';
 import { unpackGroup } from '../../../machines/two-phase-commit/transaction-bytes.ts';
-import { type Sampler, sampleNode } from '../../tools/inspector/samples/sample-node.ts';
+import { type Sampler, sampleNode, valueText } from '../../tools/inspector/samples/sample-node.ts';
 import type {
   NodeSample,
   TransactionSample,
   TransactionsSample,
 } from '../../tools/inspector/samples/samples.ts';
 import { readAcceptor, repliesOf } from '../paxos/sampler.ts';
-import { contextOf, LATEST, listText, valueText } from '../shared/sampling.ts';
+import { contextOf, LATEST, listText } from '../shared/sampling.ts';
 
 /** A new leader of Paxos Commit fills dozens of slots with no-ops, which must not hide the votes before them. */
 const SLOTS_MAX = 128;

@@ -1,3 +1,4 @@
+import { FOLLOWER_ROLES, LEADER_ROLES } from '../../../machines/two-phase-commit/program.ts';
 import type { BuiltInProtocol } from '../shared/built-in-protocol.ts';
 import { sampler } from '../transactions/sampler.ts';
 import { twoPhaseCommitModel } from './model.ts';
@@ -9,4 +10,13 @@ export const protocol: BuiltInProtocol = {
   ...twoPhaseCommit,
   model: twoPhaseCommitModel,
   display: { view, sampler },
+  variable: {
+    roles: { ...LEADER_ROLES, ...FOLLOWER_ROLES },
+    invariants: [
+      'a commit has all votes',
+      'agreement on the decision',
+      'ready keys are locked',
+      'responses follow decisions',
+    ],
+  },
 };

@@ -41,11 +41,16 @@ export const BENCH_PEERS = ['etcd'] as const;
 export type BenchPeer = (typeof BENCH_PEERS)[number];
 
 /** The options of {@link bench}. */
-export interface BenchOptions extends TurnOptions, Pick<Hosting, 'hosts'> {
+export interface BenchOptions
+  extends TurnOptions,
+    Pick<Hosting, 'hosts' | 'variant'>,
+    Pick<SystemPlan, 'user'> {
   readonly protocol: BenchProtocol;
   /** The coordinator of `2pc`; node 0 by default. */
   readonly coordinator?: CoordinatorKind;
   readonly nodes: number;
+  /** Receives remarks on what was measured. */
+  readonly note?: (line: string) => void;
   /** A system to compare with. It gets the same number of nodes, and the rounds alternate. */
   readonly peer?: BenchPeer;
   readonly operations: readonly BenchOperation[];
@@ -131,7 +136,8 @@ async function* rowsOfRunning(
       continue;
     }
     // With the default key count, the warm-up of a write benchmark already fills the store.
-    if ((operation !== 'write' || workload.keyCount > KEY_COUNT) && !isFilled) {
+    const usesStore = operation !== 'execute' && operation !== 'query';
+    if (usesStore && (operation !== 'write' || workload.keyCount > KEY_COUNT) && !isFilled) {
       for (const { name, system } of contestants)
         await fill(system, workload, (key) => report(`filling the store of ${name.protocol}: key ${key}`, 0));
       isFilled = true;
@@ -141,6 +147,7 @@ async function* rowsOfRunning(
       await warmUp(contestant, { ...load, inFlight: Math.max(...inFlight) });
     for (const level of inFlight) yield* await measureRates(contestants, { ...load, inFlight: level });
   }
+  for (const line of system.calls?.notes ?? []) options.note?.(line);
 }
 
 function planOf(options: BenchOptions) {

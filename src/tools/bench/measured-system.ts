@@ -6,7 +6,9 @@ import { creatorOn, type Hosting } from '../../cluster/create-on-hosts.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import type { CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
+import { NO_APPLICATIONS, type UserApplications } from '../simulation/user-applications.ts';
 import { measureFailover } from './failover.ts';
+import { SampledCalls } from './sampled-calls.ts';
 import type { Workload } from './workload.ts';
 
 /** The interface through which the benchmark drives a cluster and its client. */
@@ -16,6 +18,8 @@ export interface MeasuredSystem extends AsyncDisposable {
     /** Resolves when the write is durable, and rejects if it fails. */
     put(key: string, value: string): Promise<unknown>;
   };
+  /** Set if the system runs a user's application. */
+  readonly calls?: SampledCalls | undefined;
   /** Resolves when no work is in flight. */
   settled(): Promise<void>;
   tally(): Promise<NodeTally>;
@@ -35,6 +39,7 @@ export interface SystemPlan extends Hosting {
   /** The folder for the nodes' data. */
   readonly dataDir: string;
   readonly inFlightMax: number;
+  readonly user?: UserApplications | undefined;
 }
 
 export async function openReplicatedLog({
@@ -43,11 +48,17 @@ export async function openReplicatedLog({
   inFlightMax,
   ...plan
 }: SystemPlan & { readonly protocol: ProtocolName }): Promise<MeasuredSystem> {
-  const cluster = await creatorOn(plan)({ protocol, nodes, application: kv, ...storageOptions(plan) });
-  const store = openKeyValueStore(await cluster.client({ inFlightMax }));
+  const { applications, workloads } = plan.user ?? NO_APPLICATIONS;
+  const application = applications.some(({ name }) => name === kv.name)
+    ? applications
+    : [kv, ...applications];
+  const cluster = await creatorOn(plan)({ protocol, nodes, application, ...storageOptions(plan) });
+  const client = await cluster.client({ inFlightMax });
+  const store = openKeyValueStore(client);
   return {
     ...ofGroup(cluster, plan),
     store,
+    calls: plan.user && new SampledCalls(client, workloads),
     settled: () => cluster.settled(),
     measureFailover: (workload) => measureFailover(cluster, store, workload),
   };

@@ -20,9 +20,11 @@ const SEED = 1;
 
 /**
  * Durable writes, linearizable reads, and workloads A and B of the Yahoo! Cloud Serving Benchmark (50% and 5%
- * writes, zipfian keys).
+ * writes, zipfian keys). `execute` and `query` call a user's application.
  */
-export const RATED_OPERATIONS = ['write', 'read', 'ycsb-a', 'ycsb-b'] as const;
+export const STORE_OPERATIONS = ['write', 'read', 'ycsb-a', 'ycsb-b'] as const;
+export const APPLICATION_OPERATIONS = ['execute', 'query'] as const;
+export const RATED_OPERATIONS = [...STORE_OPERATIONS, ...APPLICATION_OPERATIONS] as const;
 export type RatedOperation = (typeof RATED_OPERATIONS)[number];
 const WRITE_FRACTIONS = { write: 1, read: 0, 'ycsb-a': 0.5, 'ycsb-b': 0.05 } as const;
 
@@ -37,7 +39,7 @@ export interface SystemName {
 export interface Contestant {
   readonly name: SystemName;
   readonly system: Pick<MeasuredSystem, 'store' | 'settled' | 'memoryBytes'> &
-    Partial<Pick<MeasuredSystem, 'tally'>>;
+    Partial<Pick<MeasuredSystem, 'tally' | 'calls'>>;
 }
 
 /** The median results over all rounds, at a fixed number of operations in flight. */
@@ -134,10 +136,11 @@ async function measureRound(
 
 function starterOf(
   operation: RatedOperation,
-  { store }: Contestant['system'],
+  { store, calls }: Contestant['system'],
   { keyCount, key, value }: Workload,
 ): StartOperation {
   const random = seededRandom(SEED);
+  if (operation === 'execute' || operation === 'query') return () => calls!.start(operation, random);
   const choice = operation.startsWith('ycsb') ? zipfian(keyCount, random) : uniform(keyCount);
   const part = WRITE_FRACTIONS[operation];
   const write: StartOperation = (number) => store.put(key(choice(number)), value(number));

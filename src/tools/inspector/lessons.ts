@@ -1,4 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { narrationOf } from '../scenario/narration.ts';
 import type { Session } from './sessions/session.ts';
 
@@ -18,13 +19,14 @@ export interface Lesson {
 export function readLessons(): Lesson[] {
   const files = existsSync(FOLDER) ? readdirSync(FOLDER).filter((file) => file.endsWith('.test')) : [];
   return files.sort().map((file) => {
-    const content = readFileSync(new URL(file, FOLDER), 'utf8');
+    const path = fileURLToPath(new URL(file, FOLDER));
+    const content = readFileSync(path, 'utf8');
     const [opening] = narrationOf(content).values();
     return {
       name: file.replace(/\.test$/, ''),
       title: opening?.[0] ?? file,
       // An application that only has a console need not load the simulator.
-      open: async () => (await import('./sessions/script-session.ts')).scriptSession(file, content),
+      open: async () => (await import('./sessions/script-session.ts')).scriptSession(path, content),
     };
   });
 }

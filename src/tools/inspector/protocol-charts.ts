@@ -1,5 +1,7 @@
 import type { Chart } from '../../../actors/core/inspection/chart.ts';
+import { nodeNames } from '../../cluster/cluster-plan.ts';
 import type { SimulatedProtocol } from '../simulation/system.ts';
+import { isVariant } from '../simulation/variant.ts';
 
 const START_MS_MAX = 60_000;
 
@@ -7,7 +9,7 @@ const START_MS_MAX = 60_000;
 export async function chartsOf(protocol: SimulatedProtocol): Promise<Readonly<Record<string, Chart>>> {
   await using system = protocol.create({
     seed: 1,
-    nodes: ['0', '1', '2'],
+    nodes: nodeNames((isVariant(protocol) && protocol.nodes) || 3),
     faults: {},
     world: { seed: 1 },
     markedForCrash: new Set(),

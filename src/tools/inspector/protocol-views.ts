@@ -13,6 +13,8 @@ export interface ProtocolView {
   readonly openingRole?: string;
   /** The data that the Cluster view shows below the nodes. If it is set, the page opens on that view. */
   readonly sampled?: SampleKind;
+  /** The title of the table that a user's protocol describes. */
+  readonly tableTitle?: string;
   /** The roles that the Cluster view names on each node, and whose changes it lists. Defaults to all. */
   readonly algorithmRoles?: readonly string[];
   /** The roles with an actor for each transaction. The lanes show those. */

@@ -4,8 +4,10 @@ import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, countMax, flag, optionsOf } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
 import { PROTOCOL_MODEL_NAMES, type ProtocolModelName } from '../built-in-protocols.ts';
+import { loadProtocol } from '../simulation/load-protocol.ts';
 import { exploreCommandFor } from '../simulation/swarm/commands.ts';
 import { loadDefinedProtocol } from '../simulation/user-protocol/load-protocol.ts';
+import { isVariant, type Variant } from '../simulation/variant.ts';
 import {
   BOUND_RULES,
   type Explored,
@@ -13,6 +15,7 @@ import {
   exploreSmallWorld,
   type WorldBounds,
 } from './explore.ts';
+import type { ModelledProtocol } from './protocol-model.ts';
 
 /** Options for {@link exploreProtocol}. The bounds have the same defaults as in `synod explore`. */
 export interface ExploreProtocolOptions extends Partial<WorldBounds> {
@@ -34,7 +37,7 @@ const EXPLORE_OPTIONS = optionsOf<ExploreProtocolOptions>({
  * Model-checks a protocol like `synod explore`, for use in any test runner. Resolves once all states within the bounds
  * were visited.
  *
- * @param module The URL or path of a module that exports the result of `defineProtocol` as `protocol`.
+ * @param module The URL or path of a module that exports the result of `defineProtocol` or `defineVariant` as `protocol`.
  * @throws Violation with a shortened counterexample, and a command that opens it in the inspector.
  * @throws BadProtocolError if the protocol has a mistake, or a state that cannot be compared.
  * @throws SynodError with the code `SYNOD_UNDECIDED` if the bounds admit too many states, or if no operation succeeded.
@@ -56,7 +59,7 @@ export async function exploreProtocol(
     ...bounds,
     surprises,
     ...(statesMax !== undefined && { statesMax }),
-    protocol: await loadDefinedProtocol(url),
+    protocol: await loadExplored(url),
   });
   if (explored.found !== undefined) {
     const { violation, lines } = explored.found.story;
@@ -95,6 +98,11 @@ export function isBuiltIn(protocol: unknown): protocol is ProtocolModelName {
 export async function loadSettings({ protocol, ...others }: NamedSettings): Promise<ExploreOptions> {
   return {
     ...(others as Partial<ExploreOptions>),
-    protocol: isBuiltIn(protocol) ? protocol : await loadDefinedProtocol(protocol),
+    protocol: isBuiltIn(protocol) ? protocol : await loadExplored(protocol),
   };
+}
+
+async function loadExplored(url: string): Promise<ExploreOptions['protocol']> {
+  const protocol = await loadProtocol(url);
+  return isVariant(protocol) ? (protocol as Variant & ModelledProtocol).model : loadDefinedProtocol(url);
 }

@@ -323,6 +323,7 @@ async function explore(
     })),
     caveats: [
       ...(walks?.found ? caveatsOfViolation(model) : caveatsOf(model, passes)),
+      ...(model.protocol.caveats ?? []),
       ...(counterexample?.story.notes ?? []),
     ],
     nodeStates: model.nodes.size,
@@ -405,6 +406,7 @@ function boundsOf(settings: ModelSettings): WorldBounds {
   const defaults = {
     ...DEFAULT_BOUNDS,
     reorders: undefined,
+    nodes: (settings.protocol as Partial<ProtocolModel>).nodes ?? DEFAULT_BOUNDS.nodes,
     ...(definition && defaultBoundsOf(definition, settings.nodes)),
   };
   const bounds = withBounds(defaults, settings);

@@ -46,6 +46,10 @@ export interface ProtocolModel extends StateDescription {
    */
   view?(state: NodeState, node: string): unknown;
   readonly settle?: Settle;
+  /** The number of nodes unless the options give one. Defaults to 3. */
+  readonly nodes?: number | undefined;
+  /** What this model does not check. */
+  readonly caveats?: readonly string[];
   /** Set by the adapter for a protocol from `defineProtocol`. */
   readonly user?: UserProtocolModel;
   /** Returns the client operations, in the order in which they start. */

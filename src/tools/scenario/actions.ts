@@ -93,6 +93,19 @@ export const SUBJECTS: readonly Subject[] = [
     ],
   },
   {
+    name: 'applications',
+    summary: 'call your own application',
+    actions: [
+      {
+        name: 'execute',
+        meaning: 'execute an operation, and print its result',
+        prompts: LOGS,
+        scripts: LOGS,
+      },
+      { name: 'query', meaning: 'run a query, and print its answer', prompts: LOGS, scripts: LOGS },
+    ],
+  },
+  {
     name: 'locking',
     summary: 'let one client at a time do something',
     actions: [

@@ -58,7 +58,7 @@ export function drawComparison(compared: readonly ComparedLine[], colors: Colors
  * Reveals invisible differences: `·` marks a trailing space, `→` a tab, and a code such as `<U+00A0>` any
  * other invisible character.
  */
-function visible(text: string): string {
+export function visible(text: string): string {
   let end = text.length;
   while (end > 0 && ' ·'.includes(text[end - 1]!)) end -= 1;
   const body = text.slice(0, end).split('→');

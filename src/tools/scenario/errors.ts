@@ -1,4 +1,19 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import { inert } from '../../../actors/support/inert.ts';
+import { shortened } from '../../support/text.ts';
+
+/** A script line that contains a command. */
+export interface CommandLine {
+  readonly line: number;
+  readonly source: string;
+}
+
+const COMMAND_LENGTH_MAX = 120;
+
+/** Returns the start of a message about a command, such as ``a.test:9: `get 1 a` ``. */
+export function locationOf(file: string, { line, source }: CommandLine): string {
+  return `${file}:${line}: \`${inert(shortened(source, COMMAND_LENGTH_MAX))}\``;
+}
 
 /** An error found in a script. */
 export interface Mistake {
@@ -21,9 +36,9 @@ export class BadScenarioError extends SynodError {
 
 /** Thrown when a command of a valid script fails at run time. */
 export class ScenarioFailedError extends SynodError {
-  constructor(file: string, line: number, cause: unknown) {
+  constructor(file: string, command: CommandLine, cause: unknown) {
     const reason = cause instanceof SynodError ? `${cause.message} (${cause.code})` : String(cause);
-    super('SYNOD_SCENARIO_FAILED', `${file}:${line}: ${reason}`, { cause });
+    super('SYNOD_SCENARIO_FAILED', `${locationOf(file, command)} failed: ${reason}`, { cause });
   }
 }
 

@@ -1,12 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { UnreadableTextError } from '../../errors.ts';
-import { readTextFile, whyUnreadable } from '../../support/text-file.ts';
-import { compareLines, expectedLines } from './compare.ts';
-import { BadScenarioError } from './errors.ts';
-import type { ComparedLine } from './line-diff.ts';
-import type { RunOptions } from './run-script.ts';
-import { parseScenario } from './scenario.ts';
+import { readTextFile } from '../../support/text-file.ts';
+import { type ExpectOptions, runExpecting } from './expectation.ts';
+import { loadScenario } from './scenario.ts';
+import type { Overrides } from './user-code.ts';
 
 /** A script and its expected-output file. */
 export interface ScenarioPair {
@@ -29,33 +26,16 @@ export function scenariosOf(folder: string): ScenarioPair[] {
 }
 
 /** Options for running a script and comparing its output. */
-export interface PairOptions extends Omit<RunOptions, 'dataDir' | 'print'> {
-  readonly protocol?: string | undefined;
-}
+export interface PairOptions extends Omit<ExpectOptions, 'dataDir'>, Overrides {}
 
 /**
- * Runs a script in a fresh temporary folder and compares its output with NAME.sol. Returns the diff, or
- * undefined if they match.
+ * Runs a script in a fresh temporary folder and compares its output with NAME.sol, as {@link runExpecting} does.
  * @throws BadScenarioError if the script is invalid or NAME.sol is missing.
  */
 export async function runPair(
   pair: ScenarioPair,
-  { protocol, ...options }: PairOptions = {},
-): Promise<readonly ComparedLine[] | undefined> {
-  const scenario = parseScenario(pair.test, await readTextFile(pair.test), protocol);
-  const expected = await readExpected(pair.expected);
-  const printed: string[] = [];
-  await scenario.run({ ...options, print: (line) => void printed.push(line) });
-  return compareLines(expected, printed);
-}
-
-/** Reads the lines of an expected-output file. @throws BadScenarioError if the file cannot be read. */
-export async function readExpected(file: string): Promise<string[]> {
-  try {
-    return expectedLines(await readTextFile(file));
-  } catch (cause) {
-    if (cause instanceof UnreadableTextError) throw cause;
-    const what = `the expected output cannot be read: ${whyUnreadable(cause)}`;
-    throw new BadScenarioError(file, [{ line: undefined, what }]);
-  }
+  { protocol, application, ...options }: PairOptions = {},
+): ReturnType<typeof runExpecting> {
+  const scenario = await loadScenario(pair.test, await readTextFile(pair.test), { protocol, application });
+  return runExpecting(scenario, pair.expected, options);
 }

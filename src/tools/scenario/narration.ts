@@ -1,6 +1,7 @@
 import { linesOf } from '../../support/text.ts';
 
-const DIRECTIVE = /^(?:(?:protocol|coordinator)\s*[:=]|simulator\s*:\s*seed\b)/i;
+const DIRECTIVE =
+  /^(?:(?:protocol|coordinator)\s*[:=]|application\s*[:=].*\.[cm]?[jt]sx?\b|simulator\s*:\s*seed\b)/i;
 
 /**
  * Returns the comments before each command, by its line, and those after the last command under `Infinity`.

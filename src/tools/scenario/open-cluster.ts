@@ -24,7 +24,10 @@ export function creatorIn(placement: Placement): typeof createCluster {
   const { simulator, journal } = placement;
   if (simulator !== undefined)
     return (options: object) =>
-      simulator.startCluster({ ...options, journal, ...eventsIn(placement) }) as Promise<never>;
+      simulator.startCluster(
+        { ...options, journal, ...eventsIn(placement) },
+        placement.variant,
+      ) as Promise<never>;
   const create = creatorOn(placement) as (options: object) => Promise<never>;
   return (options: object) => create({ ...options, ...clusterOptionsIn(placement) });
 }

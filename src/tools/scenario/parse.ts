@@ -1,6 +1,6 @@
 import { linesOf } from '../../support/text.ts';
 import { type Act, type Bound, bindCommand } from './command.ts';
-import { BadScenarioError, LineError, type Mistake } from './errors.ts';
+import { BadScenarioError, type CommandLine, LineError, type Mistake } from './errors.ts';
 import type { Environment, Grammar, ScenarioRun } from './grammar.ts';
 import { Language } from './language.ts';
 import { LineReader } from './line-reader.ts';
@@ -24,12 +24,6 @@ export interface OpenScript {
 export interface Script {
   /** Prepares a run without starting any servers. */
   open(environment: Environment): OpenScript;
-}
-
-/** A script line that contains a command. */
-export interface CommandLine {
-  readonly line: number;
-  readonly source: string;
 }
 
 /** Returns the lines that contain commands, skipping blank lines and comments. */

@@ -1,6 +1,6 @@
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
-import { ScenarioFailedError } from './errors.ts';
+import { type CommandLine, ScenarioFailedError } from './errors.ts';
 import type { Environment, ScenarioRun } from './grammar.ts';
 import type { Placement } from './open-cluster.ts';
 import type { Script, Step } from './parse.ts';
@@ -22,7 +22,8 @@ export interface RunOptions extends Pick<Placement, 'dataDir' | 'hosts' | 'trace
   readonly journal?: JournalKind | undefined;
   /** Runs the nodes in the simulator, with this seed. */
   readonly seed?: number | undefined;
-  print(line: string): void;
+  /** @param command The command that was running. */
+  print(line: string, command: CommandLine | undefined): void;
   /** Called when a server exits unexpectedly or a script line looks like a mistake. */
   readonly warn?: ((error: Error) => void) | undefined;
   readonly watch?: ((progress: Progress) => void) | undefined;
@@ -37,6 +38,7 @@ export interface RunOptions extends Pick<Placement, 'dataDir' | 'hosts' | 'trace
 export async function runScript(script: Script, file: string, options: RunOptions): Promise<void> {
   const { dataDir, journal = 'lmdb', hosts, trace, watch, signal = new AbortController().signal } = options;
   const simulator = options.seed === undefined ? undefined : new ScriptSimulator(options.seed);
+  let running: CommandLine | undefined;
   const environment: Environment = {
     simulator,
     dataDir,
@@ -46,13 +48,16 @@ export async function runScript(script: Script, file: string, options: RunOption
     signal,
     warn: (error) => options.warn?.(error),
     print: (line) => {
-      if (!signal.aborted) options.print(line);
+      if (!signal.aborted) options.print(line, running);
     },
   };
   const execute = async (): Promise<void> => {
     const { run, steps } = script.open(environment);
     await using _ = run;
     await runSteps(steps, file, environment, {
+      begins(step) {
+        running = step;
+      },
       ended: watch && (async (step, tookMs) => watch(await progress(step, run, tookMs, environment))),
     });
   };
@@ -83,7 +88,7 @@ export async function runSteps(
       if (acting !== undefined) await Promise.race([acting, aborted.promise]);
     } catch (cause) {
       signal.throwIfAborted();
-      if (cause instanceof SynodError) throw new ScenarioFailedError(file, step.line, cause);
+      if (cause instanceof SynodError) throw new ScenarioFailedError(file, step, cause);
       throw cause;
     }
     const reporting = listener.ended?.(step, performance.now() - startedMs);

@@ -1,15 +1,17 @@
 /*
  * Scenarios are scripts that exercise a cluster, inject faults and print results. parse.ts parses a script
  * with the command table of its grammar (such as chat-grammar.ts or eventual-grammar.ts). run-script.ts then
- * executes it line by line against the state of a run (such as chat-run.ts or eventual-run.ts). folder.ts
- * compares the output of scripts with their expected output.
+ * executes it line by line against the state of a run (such as chat-run.ts or eventual-run.ts). expectation.ts
+ * compares the output of a script with its expected output.
  */
 
-import { dirname, resolve } from 'node:path';
-import { looksLikePath, moduleExists, moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
+import { looksLikePath, moduleExists, moduleUrlOf } from '../../../actors/support/module-files.ts';
+import { chatroom } from '../../applications/chatroom/application.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { linesOf } from '../../support/text.ts';
 import { CLUSTER_PROTOCOL_NAMES, type ClusterProtocolName, nameOfChoice } from '../built-in-protocols.ts';
+import { NoApplicationsError } from '../simulation/load-protocol.ts';
+import type { UserApplications } from '../simulation/user-applications.ts';
 import type { ProtocolKind } from './actions.ts';
 import { openChatCluster } from './chat/chat-cluster.ts';
 import { chatGrammar } from './chat/chat-grammar.ts';
@@ -17,14 +19,14 @@ import { BadScenarioError, type Mistake } from './errors.ts';
 import { EVENTUAL_COMMANDS, eventualGrammar } from './eventual/eventual-grammar.ts';
 import { openStore } from './eventual/eventual-run.ts';
 import type { AnyGrammar } from './grammar.ts';
-import type { Heading } from './headings.ts';
-import { type Headings, readHeadings } from './headings.ts';
+import { type Headings, headingsIn } from './headings.ts';
 import { creatorIn } from './open-cluster.ts';
 import { commandLines, parseScript, type Script } from './parse.ts';
 import { programGrammar } from './programs/program-grammar.ts';
 import { type RunOptions, runScript } from './run-script.ts';
 import { transactionGrammar } from './transactions/transaction-grammar.ts';
 import type { OpenTransactionCluster } from './transactions/transaction-run.ts';
+import { loadUserCode, moduleOf, NO_USER_CODE, type Overrides } from './user-code.ts';
 
 /** A fully validated script that is ready to run. */
 export interface Scenario {
@@ -42,9 +44,13 @@ export interface Scenario {
 }
 
 /** The grammar for each protocol. */
-const grammars: Readonly<Record<ClusterProtocolName, (file: string, headings: Headings) => AnyGrammar>> = {
-  paxos: () => chatGrammar(openChatCluster('paxos'), 'paxos'),
-  raft: () => chatGrammar(openChatCluster('raft'), 'raft'),
+const grammars: Readonly<
+  Record<ClusterProtocolName, (file: string, headings: Headings, user: UserApplications) => AnyGrammar>
+> = {
+  paxos: (_file, _headings, { applications }) =>
+    chatGrammar(openChatCluster('paxos', applications), 'paxos', applications),
+  raft: (_file, _headings, { applications }) =>
+    chatGrammar(openChatCluster('raft', applications), 'raft', applications),
   '2pc': (file, headings) => commitGrammar(coordinatorOf(file, headings)),
   'paxos-commit': () => commitGrammar('replicated'),
   eventual: () => eventualGrammar({ open: openStore }),
@@ -73,12 +79,29 @@ function coordinatorOf(file: string, { named }: Headings): CoordinatorKind {
 const DEFAULT_PROTOCOL = 'paxos';
 
 /**
+ * Loads the modules that a script needs, and then parses it.
+ * @throws BadScenarioError if the script is invalid, or a module cannot be used.
+ */
+export async function loadScenario(
+  file: string,
+  content: string,
+  overrides: Overrides = {},
+): Promise<Scenario> {
+  return parseScenario(file, content, overrides.protocol, await loadUserCode(file, content, overrides));
+}
+
+/**
  * Parses and validates a script. The protocol is taken from the `protocol` argument, then from a `# protocol:
  * NAME` directive before the first command, and otherwise inferred from the first command.
  * @throws BadScenarioError listing every invalid line, or if the script has no commands.
  */
-export function parseScenario(file: string, content: string, protocol?: string): Scenario {
-  const { protocol: chosen, grammar, doubts } = dialectOf(file, content, protocol);
+export function parseScenario(
+  file: string,
+  content: string,
+  protocol?: string,
+  code = NO_USER_CODE,
+): Scenario {
+  const { protocol: chosen, grammar, doubts } = dialectOf(file, content, protocol, code);
   const script = parseScript(grammar, file, content, doubts);
   const seed = seedOf(file, content);
   if (commandLines(content).length === 0) {
@@ -125,29 +148,42 @@ export interface Dialect {
 }
 
 /** Selects the protocol as {@link parseScenario} does. @throws BadScenarioError if it does not exist. */
-export function dialectOf(file: string, content: string, override?: string): Dialect {
-  const headings = readHeadings(content, {
-    protocol: CLUSTER_PROTOCOL_NAMES,
-    coordinator: COORDINATOR_KINDS,
-  });
+export function dialectOf(file: string, content: string, override?: string, code = NO_USER_CODE): Dialect {
+  const headings = headingsIn(content);
+  const { variant, user } = code;
   const protocol = override ?? protocolOf(file, content, headings);
-  return { protocol, grammar: grammarOf(file, protocol, headings), doubts: doubtsOf(headings, protocol) };
+  const base = grammarOf(file, variant?.of ?? protocol, headings, user);
+  const problem = user.applications.length > 0 ? obstacleToApplications(base, user) : undefined;
+  if (problem !== undefined)
+    throw new BadScenarioError(file, [{ line: headings.named.get('application')?.line, what: problem }]);
+  const grammar: AnyGrammar = {
+    ...base,
+    open: (environment) => base.open({ ...environment, variant: variant?.url }),
+  };
+  return {
+    protocol,
+    grammar,
+    doubts: doubtsOf(headings, variant === undefined ? protocol : `a variant of ${variant.of}`),
+  };
 }
 
-function grammarOf(file: string, protocol: string, headings: Headings): AnyGrammar {
-  if (Object.hasOwn(grammars, protocol)) return grammars[protocol as ClusterProtocolName](file, headings);
+function obstacleToApplications(
+  { protocol, commands }: AnyGrammar,
+  { applications }: UserApplications,
+): string | undefined {
+  if (commands.execute === undefined)
+    return new NoApplicationsError(protocol === 'module' ? 'a protocol of your own' : protocol).message;
+  if (applications.some(({ name, module }) => name === chatroom.name && module !== chatroom.module))
+    return `scripts need the built-in application "${chatroom.name}". Give them a copy of yours that has another name`;
+  return undefined;
+}
+
+function grammarOf(file: string, protocol: string, headings: Headings, user: UserApplications): AnyGrammar {
+  if (Object.hasOwn(grammars, protocol))
+    return grammars[protocol as ClusterProtocolName](file, headings, user);
   if (!moduleExists(protocol))
     throw new BadScenarioError(file, [{ line: undefined, what: unknownProtocol(protocol) }]);
   return programGrammar(moduleUrlOf(protocol));
-}
-
-/** Returns the path of the module that a directive names. */
-function moduleOf(file: string, { name, line }: Heading): string {
-  const path = pathOf(name) ?? resolve(dirname(file), name.replaceAll('\\', '/'));
-  if (moduleExists(path)) return path;
-  throw new BadScenarioError(file, [
-    { line, what: `${path} does not exist. The path of a protocol is relative to the script` },
-  ]);
 }
 
 function doubtsOf({ named, doubts }: Headings, protocol: string): readonly Mistake[] {
@@ -164,7 +200,7 @@ function protocolOf(file: string, content: string, { named }: Headings): string 
   const heading = named.get('protocol');
   if (heading !== undefined) {
     if (Object.hasOwn(grammars, heading.name)) return heading.name;
-    if (looksLikePath(heading.name)) return moduleOf(file, heading);
+    if (looksLikePath(heading.name)) return moduleOf(file, 'protocol', heading);
     throw new BadScenarioError(file, [{ line: heading.line, what: unknownProtocol(heading.name) }]);
   }
   const command = commandLines(content)[0]?.source.split(/\s/, 1)[0] ?? '';

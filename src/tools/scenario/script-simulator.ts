@@ -6,10 +6,10 @@ import type { ClusterEvents } from '../../cluster/node-group.ts';
 import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { type ProgramOptions, referenceTo } from '../../cluster/programs/start-program.ts';
 import {
-  createSimulatedCluster,
   type SimulatedCluster,
   type SimulatedClusterOptions,
   type SimulatedWorldOptions,
+  simulateCluster,
 } from '../simulation/simulated-cluster.ts';
 
 /** Starts the cluster of one script in the simulator. Its owner makes the time of that world advance. */
@@ -28,8 +28,8 @@ export class ScriptSimulator {
     });
   }
 
-  startCluster(options: object): Promise<AnyCluster> {
-    return this.#start(createSimulatedCluster({ ...options, ...this.#options } as SimulatedClusterOptions));
+  startCluster(options: object, variant?: string): Promise<AnyCluster> {
+    return this.#start(simulateCluster({ ...options, ...this.#options } as SimulatedClusterOptions, variant));
   }
 
   startProgram(program: ProgramOptions, nodes: number, events: ClusterEvents): Promise<ProgramCluster> {

@@ -1,4 +1,5 @@
-import { type Argument, present, word } from './command.ts';
+import { type Argument, present } from './command.ts';
+import type { LineReader } from './line-reader.ts';
 
 /** Matches input that consists of exactly one double-quoted string. */
 const QUOTED = /^"[^"\\]*(?:\\.[^"\\]*)*"$/s;
@@ -39,7 +40,8 @@ export const prefix: Argument<unknown, string> = {
 export const scriptKey = inScripts(
   {
     ...key,
-    read: (line, scope) => (/^".*"$/.test(line.fork().word()!) ? line.word()! : key.read(line, scope)),
+    read: (line, scope) =>
+      /^".*"$/.test(line.fork().word()!) ? scriptWord(line, 'key') : key.read(line, scope),
   },
   'key',
 );
@@ -53,8 +55,16 @@ function inScripts(argument: Argument<unknown, string>, label: string): Argument
   return {
     label,
     read: (line, scope) =>
-      (line.allowsSpaces && line.fork().word() !== undefined ? argument : word(label)).read(line, scope),
+      line.allowsSpaces && line.fork().word() !== undefined
+        ? argument.read(line, scope)
+        : scriptWord(line, label),
   };
+}
+
+/** Reads a word as it stands, unless it is a quoted string with a `\uXXXX` escape, which has no other spelling. */
+function scriptWord(line: LineReader, label: string): string {
+  const word = present(line.word(), label);
+  return QUOTED.test(word) && /\\u[\da-f]{4}/i.test(word) ? unescaped(word.slice(1, -1)) : word;
 }
 
 /** Decodes the escapes in a quoted string. Unknown escapes are kept as written. */

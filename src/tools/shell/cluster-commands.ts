@@ -1,4 +1,5 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import type { Application } from '../../../machines/replication/application/application.ts';
 import { ChatStatus } from '../../applications/chat-service/chat-status.ts';
 import { chatServiceThrough } from '../../applications/chat-service/client.ts';
 import { openChatroom } from '../../applications/chatroom/client.ts';
@@ -35,9 +36,11 @@ export interface ClusterCommands {
   open(): Promise<void>;
 }
 
-export function commandsOf(cluster: AnyCluster): ClusterCommands {
+export function commandsOf(cluster: AnyCluster, applications: readonly Application[] = []): ClusterCommands {
   if (cluster instanceof Cluster)
-    return withSystem(cluster.protocol, shellCommands(cluster.protocol), () => replicationSystem(cluster));
+    return withSystem(cluster.protocol, shellCommands(cluster.protocol, applications), () =>
+      replicationSystem(cluster),
+    );
   if (cluster instanceof ProgramCluster)
     return withSystem('module', programCommands, async () => ({ cluster }));
   if (cluster instanceof EventualCluster)

@@ -4,6 +4,7 @@ import { withinTime } from '../../support/time-limit.ts';
 import type { Commands } from '../scenario/command.ts';
 import { command } from '../scenario/command.ts';
 import { Language } from '../scenario/language.ts';
+import { NO_APPLICATIONS, type UserApplications } from '../simulation/user-applications.ts';
 import { type ClusterCommands, commandsOf, readCommand } from './cluster-commands.ts';
 import { CommandRecording } from './command-recording.ts';
 import { type ControlSession, controlCommands } from './control-commands.ts';
@@ -18,8 +19,9 @@ const CRASH_WAIT_MS = 1000;
 export interface ClusterShellOptions {
   /** Starts the inspector unless it is running, and returns its URL. */
   readonly inspect: () => Promise<string>;
-  /** The URL of a user's protocol, which a saved scenario names. */
+  /** The URL of a user's protocol or variant, which a saved scenario names. */
   readonly module?: string | undefined;
+  readonly user?: UserApplications | undefined;
 }
 
 /** Runs the commands of `synod start` and `synod connect`. */
@@ -28,10 +30,11 @@ export class ClusterShell implements Interpreter {
   readonly #cluster: AnyCluster;
   readonly #recording: CommandRecording | undefined;
   readonly #controls: Commands<ShellScope, ControlSession>;
+  readonly #hasApplication: boolean;
   #scheduledCrashes = 0;
 
   static async open(cluster: AnyCluster, options: ClusterShellOptions): Promise<ClusterShell> {
-    const commands = commandsOf(cluster);
+    const commands = commandsOf(cluster, options.user?.applications);
     await commands.open();
     return new ClusterShell(cluster, commands, options);
   }
@@ -39,12 +42,15 @@ export class ClusterShell implements Interpreter {
   private constructor(
     cluster: AnyCluster,
     { protocol, commands }: ClusterCommands,
-    { inspect, module = '' }: ClusterShellOptions,
+    { inspect, module, user = NO_APPLICATIONS }: ClusterShellOptions,
   ) {
     const place = isLocal(cluster) ? 'local' : 'remote';
     this.#cluster = cluster;
+    this.#hasApplication = user.applications.length > 0;
     this.#recording =
-      place === 'local' ? new CommandRecording({ protocol, module, nodes: cluster.nodes }) : undefined;
+      place === 'local'
+        ? new CommandRecording({ protocol, module, application: user.module, nodes: cluster.nodes })
+        : undefined;
     this.#controls = controlCommands(this.#recording);
     const inspectCommand = command<ShellScope, ShellOutput, []>({
       arguments: [],
@@ -63,17 +69,13 @@ export class ClusterShell implements Interpreter {
   get suggestions(): Suggestions {
     const { protocol, place } = this.language;
     const [first] = this.#cluster.nodes;
-    const use =
-      protocol === 'module'
-        ? (['help request', 'see how to send a message to an actor'] as const)
-        : (['set colour blue', 'store a value, which `get colour` reads'] as const);
+    const isOwn = protocol === 'module' || this.#hasApplication;
+    let use: Suggestions[number] = ['set colour blue', 'store a value, which `get colour` reads'];
+    if (protocol === 'module') use = ['help request', 'see how to send a message to an actor'];
+    if (this.#hasApplication) use = ['help execute', 'see how to call your application'];
     const watch = ['inspect', 'watch the nodes in a browser'] as const;
     if (place === 'remote')
-      return [
-        ['status', 'see which nodes are up'],
-        protocol === 'module' ? use : ['scan', 'list the keys'],
-        watch,
-      ];
+      return [['status', 'see which nodes are up'], isOwn ? use : ['scan', 'list the keys'], watch];
     if (protocol === '2pc')
       return [use, ['crashBefore 0 COMMIT', 'then set the key again, and `get colour` is blocked'], watch];
     const effect = protocol === 'eventual' || protocol === 'module' ? 'the effect' : 'who leads';

@@ -10,6 +10,7 @@ import { compareLines, expectedLines } from '../scenario/compare.ts';
 import { LineError } from '../scenario/errors.ts';
 import { commandLines } from '../scenario/parse.ts';
 import { dialectOf, parseScenario, type Scenario } from '../scenario/scenario.ts';
+import { loadUserCode, type UserCode } from '../scenario/user-code.ts';
 import { ScriptWriter, type TypedCommand } from './script-writer.ts';
 import type { LineContext } from './shell.ts';
 
@@ -22,8 +23,10 @@ const CHANGING = ['add', 'fail', 'remove', 'replace', 'transfer'];
 
 export interface CommandRecordingOptions {
   readonly protocol: ProtocolKind;
-  /** The path or URL of a user's protocol. */
-  readonly module: string;
+  /** The path or URL of a user's protocol or variant. */
+  readonly module: string | undefined;
+  /** The URL of the module with a user's applications. */
+  readonly application?: string | undefined;
   /** The nodes that were running before the first command. Undefined if the commands are a script's, which starts its own. */
   readonly nodes?: readonly number[];
 }
@@ -66,10 +69,12 @@ export class CommandRecording {
       throw new NotSavedError(
         'there are more than 100,000 commands, or more than 32 MiB of them. Write a script instead',
       );
-    const { script, omissions } = this.#scriptFor(file);
+    const headings = headingsOf(this.#options, file);
+    const code = await loadUserCode(file, headings.join('\n'), {});
+    const { script, omissions } = this.#scriptFor(file, headings, code);
     if (commandLines(script).length === 0)
       throw new NotSavedError('a script can repeat none of these commands. Type others, and save again');
-    const scenario = parseScenario(file, script);
+    const scenario = parseScenario(file, script, undefined, code);
     note('running the scenario on a new, empty cluster');
     const output = (await outputOf(scenario, signal)).map((line) => `${inert(line)}\n`).join('');
     const differences = compareLines(expectedLines(output), await outputOf(scenario, signal));
@@ -91,9 +96,12 @@ export class CommandRecording {
     note(`to check it: npx synod run ${shellQuoted(file)} --expect ${shellQuoted(solution)}`);
   }
 
-  #scriptFor(file: string): { readonly script: string; readonly omissions: readonly string[] } {
-    const headings = headingsOf(this.#options, file);
-    const writer = new ScriptWriter(dialectOf(file, headings.join('\n')).grammar);
+  #scriptFor(
+    file: string,
+    headings: readonly string[],
+    code: UserCode,
+  ): { readonly script: string; readonly omissions: readonly string[] } {
+    const writer = new ScriptWriter(dialectOf(file, headings.join('\n'), undefined, code).grammar);
     const { client, lines } = this.#opening();
     for (const line of lines) writer.addLine(line);
     const omissions = new Set<string>();
@@ -133,11 +141,16 @@ function scriptFileOf(name: string): string {
   throw new LineError('the name of a scenario ends with .test, as in "save experiment.test"');
 }
 
-function headingsOf({ protocol, module }: CommandRecordingOptions, file: string): string[] {
-  if (protocol !== 'module') return [`# protocol: ${protocol}`];
-  const path = relative(dirname(file), pathOf(module) ?? resolve(module));
-  const prefix = isAbsolute(path) || path.startsWith(`..${sep}`) ? '' : './';
-  return [`# protocol: ${prefix}${path.replaceAll(sep, '/')}`];
+function headingsOf({ protocol, module, application }: CommandRecordingOptions, file: string): string[] {
+  const pathTo = (target: string): string => {
+    const path = relative(dirname(file), pathOf(target) ?? resolve(target));
+    const prefix = isAbsolute(path) || path.startsWith(`..${sep}`) ? '' : './';
+    return prefix + path.replaceAll(sep, '/');
+  };
+  return [
+    `# protocol: ${module === undefined ? protocol : pathTo(module)}`,
+    ...(application === undefined ? [] : [`# application: ${pathTo(application)}`]),
+  ];
 }
 
 async function outputOf(scenario: Scenario, signal: AbortSignal): Promise<string[]> {

@@ -1,11 +1,14 @@
+import { CLUSTER_PROTOCOL_NAMES } from '../built-in-protocols.ts';
 import { bindCommand } from '../scenario/command.ts';
 import { BadScenarioError, LineError, withHint } from '../scenario/errors.ts';
 import type { ScenarioRun } from '../scenario/grammar.ts';
+import { headingsIn } from '../scenario/headings.ts';
 import { Language } from '../scenario/language.ts';
 import { LineReader } from '../scenario/line-reader.ts';
 import type { Placement } from '../scenario/open-cluster.ts';
 import { ScriptReader } from '../scenario/parse.ts';
 import { type Dialect, dialectOf } from '../scenario/scenario.ts';
+import { loadUserCode, NO_USER_CODE, type UserCode } from '../scenario/user-code.ts';
 import { CommandRecording } from './command-recording.ts';
 import { controlCommands } from './control-commands.ts';
 import { type Interpreter, type LineContext, type Suggestions, untilAborted } from './shell.ts';
@@ -25,6 +28,8 @@ const CODES: Readonly<Record<string, string>> = {
 export interface MasterOptions extends Omit<Placement, 'dataDir'> {
   /** Takes precedence over a directive and over the first command. */
   readonly protocol: string | undefined;
+  /** The URL of a module, which takes precedence over a directive. */
+  readonly application?: string | undefined;
 }
 
 /** A script that is being typed. */
@@ -43,9 +48,12 @@ export class Master implements Interpreter, AsyncDisposable {
   /** Receives the output of the current line. */
   #context: LineContext | undefined;
   #hasAnswered = false;
+  #code: UserCode;
 
-  constructor(options: MasterOptions) {
+  /** @param code What the options name. */
+  constructor(options: MasterOptions, code = NO_USER_CODE) {
     this.#options = options;
+    this.#code = code;
   }
 
   get greeting(): string {
@@ -134,34 +142,55 @@ export class Master implements Interpreter, AsyncDisposable {
     if (Object.hasOwn(CODES, code)) note(CODES[code]!);
   }
 
-  #readComment(source: string, { note }: LineContext): void {
+  async #readComment(source: string, { note }: LineContext): Promise<void> {
     const before = this.#scriptFor('').dialect;
     const headings = [source, ...this.#headings];
-    const { protocol, grammar, doubts } = this.#dialectOf(headings);
-    const doubt = doubts.find(({ line }) => line === 1);
-    if (doubt !== undefined) throw new LineError(doubt.what);
-    if (!/^\s*#+\s*(?:protocol|coordinator)\b/i.test(source)) return;
+    const { doubts, named } = headingsIn(source);
+    if (doubts[0] !== undefined) throw new LineError(doubts[0].what);
+    if (named.size === 0) return;
     if (this.#running !== undefined)
-      throw new LineError(`the cluster already runs ${before.protocol}. Exit to choose another protocol`);
+      throw new LineError(
+        `the cluster already runs ${before.protocol}. Exit to choose another protocol or application`,
+      );
+    const code = await loadUserCode(FILE, headings.join('\n'), this.#options).catch(asLineError);
+    const dialect = this.#dialectOf(headings, code);
+    const doubt = dialect.doubts.find(({ line }) => line === 1);
+    if (doubt !== undefined) throw new LineError(doubt.what);
     this.#headings = headings;
-    note(`the protocol is ${grammar.protocol === 'module' ? protocol : grammar.protocol}`);
+    this.#code = code;
+    if (named.has('application'))
+      note(`execute and query call ${code.user.applications.map(({ name }) => name).join(', ')}`);
+    else note(`the protocol is ${moduleOf(dialect) ?? dialect.grammar.protocol}`);
   }
 
   /** Returns the running script, or else the one that a line would begin. */
   #scriptFor(source: string): OpenScript {
     if (this.#running !== undefined) return this.#running.script;
-    const dialect = this.#dialectOf([...this.#headings, source]);
-    const recording = new CommandRecording({ protocol: dialect.grammar.protocol, module: dialect.protocol });
+    const dialect = this.#dialectOf([...this.#headings, source], this.#code);
+    const recording = new CommandRecording({
+      protocol: dialect.grammar.protocol,
+      module: moduleOf(dialect),
+      application: this.#code.user.module,
+    });
     return { dialect, reader: new ScriptReader(dialect.grammar), recording };
   }
 
-  #dialectOf(lines: readonly string[]): Dialect {
+  #dialectOf(lines: readonly string[], code: UserCode): Dialect {
     try {
-      return dialectOf(FILE, lines.join('\n'), this.#options.protocol);
+      return dialectOf(FILE, lines.join('\n'), this.#options.protocol, code);
     } catch (error) {
-      throw error instanceof BadScenarioError ? new LineError(error.mistakes[0]!.what) : error;
+      return asLineError(error);
     }
   }
+}
+
+function asLineError(error: unknown): never {
+  throw error instanceof BadScenarioError ? new LineError(error.mistakes[0]!.what) : error;
+}
+
+/** Returns undefined for a built-in protocol. */
+function moduleOf({ protocol }: Dialect): string | undefined {
+  return CLUSTER_PROTOCOL_NAMES.some((name) => name === protocol) ? undefined : protocol;
 }
 
 function languageOf({ dialect: { grammar }, recording }: OpenScript): Language<never, never> {

@@ -1,3 +1,4 @@
+import type { Application } from '../../../machines/replication/application/application.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import type { ActorSystem } from '../../durable/system/actor-system.ts';
 import { type Action, actionNamed } from '../scenario/actions.ts';
@@ -21,8 +22,8 @@ export interface Prompt {
 const ENTRIES_MAX = 100;
 
 /** Creates the inspector's prompt for a `synod start` cluster. The prompt uses its own client. */
-export function pagePrompt(cluster: AnyCluster): Prompt {
-  return promptOf(commandsOf(cluster), cluster, isLocal(cluster) ? 'local' : 'remote');
+export function pagePrompt(cluster: AnyCluster, applications: readonly Application[] = []): Prompt {
+  return promptOf(commandsOf(cluster, applications), cluster, isLocal(cluster) ? 'local' : 'remote');
 }
 
 /** Creates the inspector's prompt for user-defined machines. */

@@ -1,6 +1,6 @@
 /* Turns typed commands into the lines of a script. */
 import { isDeepStrictEqual } from 'node:util';
-import { inert } from '../../../actors/support/inert.ts';
+import { escaped, inert } from '../../../actors/support/inert.ts';
 import type { Action } from '../scenario/actions.ts';
 import { LineError } from '../scenario/errors.ts';
 import type { AnyGrammar, ScenarioRun } from '../scenario/grammar.ts';
@@ -18,7 +18,7 @@ export interface TypedCommand {
 /** After these, the servers of the eventual store have writes to exchange. */
 const SPREADING = ['set', 'del', 'join', 'restart', 'connect'];
 /** These make a leader send the messages at which a crash is scheduled. */
-const PROPOSING = ['set', 'del', 'send', 'create', 'delete', 'message', 'restart', 'connect'];
+const PROPOSING = ['set', 'del', 'execute', 'send', 'create', 'delete', 'message', 'restart', 'connect'];
 
 /** After these commands, a later one can make a node crash. */
 export const SCHEDULING: readonly string[] = ['timeBombLeader', 'crashBefore', 'crashAfter'];
@@ -54,7 +54,7 @@ export class ScriptWriter {
     let problem = 'a script cannot quote these arguments';
     for (const spelling of spellingsOf(text, values)) {
       const line = `${name}${needsClient ? ` ${client}` : ''} ${spelling}`.trim();
-      if (/[\r\n]/.test(line)) continue;
+      if (inert(line) !== line) continue;
       try {
         if (!isDeepStrictEqual(textsOf(this.#reader.tryRead(line).values), textsOf(values))) continue;
       } catch (error) {
@@ -90,10 +90,14 @@ export class ScriptWriter {
 
 /** Prompts and scripts quote differently, so the writer tries each spelling until the script reads the same strings. */
 function spellingsOf(text: string, values: readonly unknown[]): string[] {
-  if (values.some((value) => typeof value === 'object')) return [text];
-  const quoted = (value: unknown): string =>
-    /^[^\s"]+$/.test(String(value)) ? String(value) : inert(JSON.stringify(value));
-  return [text, values.join(' '), values.map(quoted).join(' ')];
+  if (values.some((value) => typeof value === 'object')) return [inert(text)];
+  return [text, values.join(' '), values.map(String).map(quoted).join(' ')];
+}
+
+/** Writes every control character as `\uXXXX`, because only such an escape makes a script unquote a single word. */
+function quoted(text: string): string {
+  const isPlain = /^[^\s"]+$/.test(text) && inert(text) === text;
+  return isPlain ? text : `"${inert(text.replace(/["\\]/g, '\\$&')).replaceAll('\t', escaped)}"`;
 }
 
 function textsOf(values: readonly unknown[]): unknown[] {

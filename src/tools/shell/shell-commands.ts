@@ -1,5 +1,6 @@
 import { SynodError } from '../../../actors/support/errors.ts';
 import { inert } from '../../../actors/support/inert.ts';
+import type { Application } from '../../../machines/replication/application/application.ts';
 import { ChatStatus } from '../../applications/chat-service/chat-status.ts';
 import type { ChatService } from '../../applications/chat-service/client.ts';
 import type { Chatroom } from '../../applications/chatroom/client.ts';
@@ -8,6 +9,13 @@ import type { Client } from '../../client/client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import { NodeDownError, NoQuorumError } from '../../errors.ts';
+import {
+  CALL_DETAILS,
+  CALL_EXAMPLES,
+  callArgument,
+  outputOfCall,
+  type TypedCall,
+} from '../scenario/chat/application-calls.ts';
 import { BOMB_MESSAGES_MAX } from '../scenario/chat/chat-grammar.ts';
 import {
   describeResponse,
@@ -27,6 +35,7 @@ import {
   wholeNumber,
 } from '../scenario/command.ts';
 import { key, prefix, value } from '../scenario/store-arguments.ts';
+import type { Caller, CallKind } from '../simulation/user-applications.ts';
 import { promptFaults } from './prompt-faults.ts';
 import { node, type ShellOutput, type ShellScope, statusCommand } from './shell-language.ts';
 import { printEntries, printEntry } from './shell-values.ts';
@@ -45,7 +54,7 @@ class NothingDoneError extends SynodError {
 export interface ReplicationSystem {
   readonly cluster: Cluster;
   /** The client that the store and the room use. */
-  readonly client: Pick<Client, 'idle'>;
+  readonly client: Pick<Client, 'idle'> & Caller;
   readonly store: KeyValueStore;
   readonly locks: TypedLocks;
   /** Returns status 199 immediately if no majority is up and connected. */
@@ -60,7 +69,20 @@ const stringCommand = command<ShellScope, ShellSession, [string]>;
 const nodeCommand = command<ShellScope, ShellSession, [number]>;
 
 /** Returns the shell commands for a cluster with a replicated log. */
-export function shellCommands(protocol: ProtocolName): Commands<ShellScope, ShellSession> {
+export function shellCommands(
+  protocol: ProtocolName,
+  applications: readonly Application[] = [],
+): Commands<ShellScope, ShellSession> {
+  const callCommand = (kind: CallKind) =>
+    command<ShellScope, ShellSession, [TypedCall]>({
+      arguments: [callArgument(applications, kind)],
+      example: CALL_EXAMPLES[kind],
+      details: CALL_DETAILS,
+      async act({ cluster, client, print }, call) {
+        requireMajority(cluster);
+        print(inert(await outputOfCall(client, kind, call)));
+      },
+    });
   const faults = promptFaults<ShellSession>(protocol, {
     describeCrash: (id, { cluster }) =>
       `node ${id} is down${cluster.hasQuorum() ? '' : ', and no majority is left: restart one'}`,
@@ -68,7 +90,7 @@ export function shellCommands(protocol: ProtocolName): Commands<ShellScope, Shel
       cluster.hasQuorum() ? '' : ', and no majority is left: connect some nodes',
     settle: ({ cluster }) => cluster.settled(),
   });
-  return { ...commands, ...faults };
+  return { ...commands, ...faults, execute: callCommand('execute'), query: callCommand('query') };
 }
 
 const commands: Commands<ShellScope, ShellSession> = {

@@ -1,8 +1,16 @@
 import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { emitWarning } from '../../../actors/support/inert.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
-import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/support/options.ts';
+import {
+  checkOption,
+  checkOptions,
+  oneOf,
+  optionsOf,
+  type Rules,
+  whole,
+} from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
+import { referenceOf } from '../../traces/protocol-reference.ts';
 import { showRecord } from '../../traces/show-record.ts';
 import { DRAWN_RULES, experiment } from './experiment.ts';
 import { loadProtocol } from './load-protocol.ts';
@@ -23,11 +31,11 @@ export interface CheckProtocolOptions {
   readonly nodes?: number;
 }
 
-const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
+const CHECK_RULES: Rules<CheckProtocolOptions> = {
   seeds: whole(1),
   seedFrom: whole(0),
   nodes: DRAWN_RULES.nodes,
-});
+};
 
 /**
  * Runs the experiments of `synod simulate` on this thread, for use in any test runner. Each note is a process
@@ -46,9 +54,47 @@ const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
  */
 export async function checkProtocol(module: URL | string, options: CheckProtocolOptions = {}): Promise<void> {
   checkOption(MODULE, module, 'module');
-  checkOptions(CHECK_OPTIONS, options);
-  const { seeds = 100, seedFrom = 1, nodes } = options;
-  const url = moduleUrlOf(module);
+  checkOptions(optionsOf(CHECK_RULES), options);
+  await checkReference(moduleUrlOf(module), options);
+}
+
+/** Options for {@link checkApplication}. */
+export interface CheckApplicationOptions extends CheckProtocolOptions {
+  /** The protocol on which the application runs. Defaults to `raft`. */
+  readonly protocol?: 'raft' | 'paxos';
+}
+
+/**
+ * Runs the experiments of `synod simulate --application` on this thread, for use in any test runner.
+ *
+ * @param module The URL or path of a module that exports a result of `defineWorkload`.
+ * @throws Violation for the first seed in which `apply` is not deterministic, has a bug, or breaks an invariant.
+ * @throws BadProtocolError if a sample or an invariant has a mistake.
+ * @throws SynodError with the code `SYNOD_UNDECIDED` if the application accepted no operation in any run.
+ * @example
+ * ```ts
+ * it('keeps its invariants', () => checkApplication(new URL('./workload.ts', import.meta.url), { seeds: 20 }));
+ * ```
+ */
+export async function checkApplication(
+  module: URL | string,
+  options: CheckApplicationOptions = {},
+): Promise<void> {
+  checkOption(MODULE, module, 'module');
+  checkOptions(
+    optionsOf<CheckApplicationOptions>({ ...CHECK_RULES, protocol: oneOf(['raft', 'paxos']) }),
+    options,
+  );
+  await checkReference(
+    referenceOf({ protocol: options.protocol ?? 'raft', application: moduleUrlOf(module) }),
+    options,
+  );
+}
+
+async function checkReference(
+  url: string,
+  { seeds = 100, seedFrom = 1, nodes }: CheckProtocolOptions,
+): Promise<void> {
   const protocol = await loadProtocol(url);
   const size = nodes === undefined ? {} : { nodes };
   let calls = 0;

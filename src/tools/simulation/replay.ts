@@ -11,6 +11,7 @@ import {
 } from '../../../actors/support/options.ts';
 import { BadTraceError, NotReplayableError } from '../../traces/errors.ts';
 import { type ExperimentRecord, recordedFaultsIn } from '../../traces/experiment-record.ts';
+import { partsOf } from '../../traces/protocol-reference.ts';
 import { TRACE } from '../../traces/read-trace.ts';
 import { type RunOutcome, type SimulatedRun, TRACE_VERSION, type Trace } from '../../traces/trace.ts';
 import { experiment, INSTRUMENTS, type RecordedExperiment } from './experiment.ts';
@@ -152,15 +153,17 @@ export async function rerun(
   return { ...seen, kind: 'same', outcome };
 }
 
-/** @throws BadTraceError if the trace is that of a user's protocol whose module no longer exists. */
+/** @throws BadTraceError if the trace names a module that no longer exists. */
 export function checkModuleOf({ file, header: { run } }: Trace): void {
-  const path = pathOf(run.protocol);
-  if (path === undefined || moduleExists(path)) return;
-  throw new BadTraceError(
-    file,
-    1,
-    `the protocol was at ${path}, which does not exist. Name its module with --protocol`,
-  );
+  for (const [part, module] of Object.entries(partsOf(run.protocol))) {
+    const path = pathOf(module);
+    if (path === undefined || moduleExists(path)) continue;
+    throw new BadTraceError(
+      file,
+      1,
+      `the ${part} was at ${path}, which does not exist. Name its module with --${part}`,
+    );
+  }
 }
 
 interface SimulatedTrace {

@@ -18,6 +18,7 @@ import type { NodeGroupOptions } from '../../cluster/node-group.ts';
 import type { ProtocolName, ProtocolSettings } from '../../cluster/protocols.ts';
 import type { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import type { CreateTransactionClusterOptions } from '../../cluster/transactions/transaction-options.ts';
+import { varied } from '../../cluster/variant-program.ts';
 
 /** Options for the simulated world in which a cluster runs. */
 export interface SimulatedWorldOptions extends NodeGroupOptions {
@@ -54,6 +55,7 @@ export interface SimulatedClusterOptions<Name extends ProtocolName = ProtocolNam
   extends SimulatedWorldOptions {
   readonly protocol: Name;
   readonly nodes: number;
+  /** The nodes run these very objects, and do not import their `module`. */
   // biome-ignore lint/suspicious/noExplicitAny: an application of whatever operations; each client call is typed by its own.
   readonly application: Application<any, any, any, any> | readonly Application<any, any, any, any>[];
   readonly settings?: Partial<ProtocolSettings[Name]>;
@@ -118,15 +120,28 @@ export function createSimulatedCluster<Name extends ProtocolName>(
 export function createSimulatedCluster(
   options: SimulatedTransactionClusterOptions | SimulatedEventualClusterOptions | SimulatedClusterOptions,
 ): SimulatedCluster<TransactionCluster | EventualCluster | Cluster> {
+  return simulateCluster(options, undefined);
+}
+
+/** Like {@link createSimulatedCluster}. @param variant The URL of a variant of the protocol. */
+export function simulateCluster(
+  options: SimulatedTransactionClusterOptions | SimulatedEventualClusterOptions | SimulatedClusterOptions,
+  variant: string | undefined,
+): SimulatedCluster<TransactionCluster | EventualCluster | Cluster> {
   checkClusterOptions(options, WORLD_RULES);
   const { protocol, nodes, program, damaged } = planOf(options, nodeNames(options.nodes));
-  const world = worldOf(options, { nodes, program, damaged });
+  // The module may export other code by now, or the test may have given a stub.
+  const sharedOptions =
+    options.protocol === '2pc' || options.protocol === 'eventual'
+      ? {}
+      : { applications: [options.application].flat() };
+  const world = worldOf(options, { nodes, program: varied(program, variant), damaged, sharedOptions });
   return { cluster: builtInClusterOf(protocol, world, options), world };
 }
 
 function worldOf(
   { seed, network, disk, journal, clockRates, skipIdle, trace }: SimulatedWorldOptions,
-  cluster: Pick<SimulatedHostOptions, 'nodes' | 'program' | 'damaged'>,
+  cluster: Pick<SimulatedHostOptions, 'nodes' | 'program' | 'damaged' | 'sharedOptions'>,
 ): SimulatedHost {
   return new SimulatedHost({
     ...cluster,

@@ -4,6 +4,7 @@ import type { Rule } from '../../../actors/support/options.ts';
 import type { WeightedInjections } from './faults/fault.ts';
 import type { FaultName, Strengths } from './faults/index.ts';
 import type { Abstraction } from './search/abstraction.ts';
+import type { UserApplications } from './user-applications.ts';
 import type { Violation } from './violation.ts';
 import type { Instrument } from './watch/instrumented-program.ts';
 import type { ViolationRecorder } from './watch/violation-recorder.ts';
@@ -49,6 +50,8 @@ export interface SimulatedProtocol {
    * those that its trace does not list, so that a new workload does not change a recorded run.
    */
   readonly workloads?: readonly string[];
+  /** Returns this protocol with clients that also call a user's applications. Undefined if it runs none. */
+  withApplications?(applications: UserApplications): SimulatedProtocol;
   /** Creates a system in a new world, without starting it. */
   create(options: SystemOptions): System;
 }

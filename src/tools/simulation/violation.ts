@@ -35,6 +35,39 @@ export function violationIn<Result>(check: () => Result): Result | Violation {
   }
 }
 
+/** The violations that {@link callEach} has found after the one that it has thrown. */
+const followers = new WeakMap<Violation, Violation[]>();
+
+/**
+ * Passes each item to a check, and then throws the first violation. The later items still learn of the event, because
+ * the run continues if that invariant is turned off.
+ */
+export function callEach<Item>(items: readonly Item[], check: (item: Item) => void): void {
+  let first: Violation | undefined;
+  for (const item of items) {
+    try {
+      check(item);
+    } catch (error) {
+      if (!(error instanceof Violation)) throw first ?? error;
+      if (first === undefined) first = error;
+      else followers.getOrInsert(first, []).push(error);
+    }
+  }
+  if (first !== undefined) throw first;
+}
+
+/** Returns what a check has thrown, unless that is only about invariants that are turned off. */
+export function unlessOff(
+  thrown: unknown,
+  off: ReadonlySet<string>,
+): { readonly error: unknown } | undefined {
+  if (!(thrown instanceof Violation) || !off.has(thrown.invariant)) return { error: thrown };
+  return followers
+    .get(thrown)
+    ?.map((other) => unlessOff(other, off))
+    .find(Boolean);
+}
+
 const BEFORE = 40;
 const AFTER = 120;
 

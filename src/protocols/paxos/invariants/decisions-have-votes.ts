@@ -6,7 +6,6 @@ import {
   type Pvalue,
   type Slot,
 } from '../../../../machines/paxos/ballot.ts';
-import { majorityOf } from '../../../../machines/replication/sessions/batch.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 /**
@@ -14,12 +13,12 @@ import { Violation } from '../../../tools/simulation/violation.ts';
  * held the pvalue when it replied, or had already discarded the slot as decided.
  */
 export class DecisionsHaveVotes {
-  readonly #majority: number;
+  readonly #quorum: number;
   /** The acceptors that have acknowledged each proposal. */
   readonly #votes = new Map<string, Set<string>>();
 
-  constructor(nodes: number) {
-    this.#majority = majorityOf(nodes);
+  constructor(quorum: number) {
+    this.#quorum = quorum;
   }
 
   answered({ node, ballot, floor, accepted }: AcceptorContext, slot: Slot): void {
@@ -32,7 +31,7 @@ export class DecisionsHaveVotes {
 
   decided({ ballot, slot }: Pvalue): void {
     const voters = [...(this.#votes.get(keyOf(ballot, slot)) ?? [])];
-    if (voters.length >= this.#majority) return;
+    if (voters.length >= this.#quorum) return;
     throw new Violation(
       'decisions have votes',
       `slot ${slot} was decided in ballot ${nameOf(ballot)}, but only [${voters.join(', ')}] acknowledged it`,

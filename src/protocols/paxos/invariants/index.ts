@@ -3,6 +3,7 @@ import type { RunCheck } from '../../../tools/simulation/watch/violation-recorde
 import type { LogInvariants } from '../../replicated-log/log-protocol.ts';
 import { forPaxos } from '../../shared/instruments.ts';
 import { AcceptorDisks } from '../acceptor-disks.ts';
+import type { Quorums } from '../quorums.ts';
 import { BallotsAreUsedOnce } from './ballots-are-used-once.ts';
 import { checkCatchUp } from './decisions-are-applied.ts';
 import { DecisionsHaveVotes } from './decisions-have-votes.ts';
@@ -14,12 +15,12 @@ import { ReadsAreConfirmed } from './reads-are-confirmed.ts';
 import { ReadyStoresAreRestored } from './ready-stores-are-restored.ts';
 
 /** Connects the invariants of Multi-Paxos to the disks, and to the actions in which the roles make their claims. */
-export function paxosInvariants(nodes: readonly string[], runCheck: RunCheck): LogInvariants {
-  const agreement = new OneBatchPerSlot(nodes.length);
+export function paxosInvariants({ phase1, phase2 }: Quorums, runCheck: RunCheck): LogInvariants {
+  const agreement = new OneBatchPerSlot(phase2);
   const ballots = new BallotsAreUsedOnce();
-  const promises = new PromisesAreComplete(nodes.length);
-  const votes = new DecisionsHaveVotes(nodes.length);
-  const reads = new ReadsAreConfirmed(nodes.length);
+  const promises = new PromisesAreComplete(phase1);
+  const votes = new DecisionsHaveVotes(phase2);
+  const reads = new ReadsAreConfirmed(phase2);
   const stores = new ReadyStoresAreRestored();
 
   const claims = forPaxos((program) => {

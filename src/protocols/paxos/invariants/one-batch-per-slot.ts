@@ -1,5 +1,5 @@
 import { type Ballot, nameOf, type Slot } from '../../../../machines/paxos/ballot.ts';
-import { type Batch, majorityOf } from '../../../../machines/replication/sessions/batch.ts';
+import type { Batch } from '../../../../machines/replication/sessions/batch.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 import { identityOf, nodeOfDisk } from '../../../tools/simulation/watch/disk-watch.ts';
 import type { AcceptorDiskListener, Incarnation } from '../acceptor-disks.ts';
@@ -25,7 +25,7 @@ interface Pvalue {
  * counts as never applied.
  */
 export class OneBatchPerSlot implements AcceptorDiskListener {
-  readonly #majority: number;
+  readonly #quorum: number;
   readonly #pvalues = new Map<Slot, Map<string, Pvalue>>();
   readonly #chosen = new Map<Slot, string>();
   /** Batches that nodes have applied before they were chosen, by slot and node. */
@@ -33,8 +33,8 @@ export class OneBatchPerSlot implements AcceptorDiskListener {
   #lastChosen: Slot = 0;
   #lastCompleted: Slot = 0;
 
-  constructor(nodes: number) {
-    this.#majority = majorityOf(nodes);
+  constructor(quorum: number) {
+    this.#quorum = quorum;
   }
 
   /** The number of slots with a chosen batch. */
@@ -65,7 +65,7 @@ export class OneBatchPerSlot implements AcceptorDiskListener {
       );
     }
     pvalue.votes.push({ node: nodeOfDisk(disk), ...incarnation });
-    if (hasQuorum(pvalue.votes, this.#majority)) this.#choose(slot, identity);
+    if (hasQuorum(pvalue.votes, this.#quorum)) this.#choose(slot, identity);
   }
 
   apply(node: string, slot: Slot, batch: Batch): void {
@@ -79,13 +79,10 @@ export class OneBatchPerSlot implements AcceptorDiskListener {
     }
     const isNearlyChosen = [...(this.#pvalues.get(slot)?.values() ?? [])].some(({ batch: other, votes }) => {
       if (other !== identity || votes.some((vote) => vote.node === node)) return false;
-      return hasQuorum(votes, this.#majority - 1);
+      return hasQuorum(votes, this.#quorum - 1);
     });
-    if (!isNearlyChosen && this.#majority > 1) {
-      throw new Violation(
-        NAME,
-        `${node} applied ${identity} in slot ${slot}, but no majority has accepted it`,
-      );
+    if (!isNearlyChosen && this.#quorum > 1) {
+      throw new Violation(NAME, `${node} applied ${identity} in slot ${slot}, but no quorum has accepted it`);
     }
     const early = this.#early.get(slot) ?? new Map<string, string>();
     this.#early.set(slot, early.set(node, identity));

@@ -1,7 +1,6 @@
 import type { AcceptorContext } from '../../../../machines/paxos/acceptor/acceptor-context.ts';
 import { type Ballot, compareBallots, nameOf, type Pvalue } from '../../../../machines/paxos/ballot.ts';
 import type { ScoutOutcome } from '../../../../machines/paxos/leader/scout.ts';
-import { majorityOf } from '../../../../machines/replication/sessions/batch.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 type Adopted = Extract<ScoutOutcome, { readonly kind: 'adopted' }>;
@@ -17,12 +16,12 @@ interface PromiseMade {
  * pvalue that these acceptors held, or one of a higher ballot.
  */
 export class PromisesAreComplete {
-  readonly #majority: number;
+  readonly #quorum: number;
   /** The latest attempt of each leader. */
   readonly #attempts = new Map<string, { readonly ballot: Ballot; readonly promises: PromiseMade[] }>();
 
-  constructor(nodes: number) {
-    this.#majority = majorityOf(nodes);
+  constructor(quorum: number) {
+    this.#quorum = quorum;
   }
 
   started(ballot: Ballot): void {
@@ -40,7 +39,7 @@ export class PromisesAreComplete {
     const promises = this.#attempts.get(ballot.leader)?.promises ?? [];
     this.#attempts.delete(ballot.leader);
     const whole = new Set(promises.filter((promise) => isKnown(promise, outcome)).map(({ node }) => node));
-    if (whole.size >= this.#majority) return;
+    if (whole.size >= this.#quorum) return;
     throw new Violation(
       'promises are complete',
       `${ballot.leader} adopted ballot ${nameOf(ballot)}, but has whole promises only from [${[...whole].join(', ')}]`,

@@ -2,7 +2,6 @@ import type { AcceptorContext } from '../../../../machines/paxos/acceptor/accept
 import { compareBallots, nameOf, type Slot } from '../../../../machines/paxos/ballot.ts';
 import type { LeaderContext } from '../../../../machines/paxos/leader/leader-context.ts';
 import type { ReadCheck } from '../../../../machines/paxos/messages.ts';
-import { majorityOf } from '../../../../machines/replication/sessions/batch.ts';
 import { Violation } from '../../../tools/simulation/violation.ts';
 
 const NAME = 'reads are confirmed';
@@ -19,13 +18,13 @@ interface Round {
  * slot that was complete by then, and is itself decided, so that no reader waits for a slot that may stay empty.
  */
 export class ReadsAreConfirmed {
-  readonly #majority: number;
+  readonly #quorum: number;
   /** The latest round of each leader. */
   readonly #rounds = new Map<string, Round>();
   #decided: Slot = 0;
 
-  constructor(nodes: number) {
-    this.#majority = majorityOf(nodes);
+  constructor(quorum: number) {
+    this.#quorum = quorum;
   }
 
   decided(slot: Slot): void {
@@ -43,7 +42,7 @@ export class ReadsAreConfirmed {
   confirmed({ node, ballot, readSlot }: LeaderContext, chosen: Slot): void {
     const { completed, followers } = this.#rounds.get(node)!;
     const claim = `${node} confirmed a read at slot ${readSlot} in ballot ${nameOf(ballot)}`;
-    if (followers.size < this.#majority)
+    if (followers.size < this.#quorum)
       throw new Violation(NAME, `${claim}, but only [${[...followers].join(', ')}] followed it`);
     if (readSlot < completed) throw new Violation(NAME, `${claim}, but slot ${completed} was complete`);
     if (readSlot > Math.max(this.#decided, chosen))

@@ -1,5 +1,5 @@
 import { nodeOfMember } from '../../../../machines/raft/configuration.ts';
-import { configurationOf, type Log, termAt } from '../../../../machines/raft/log.ts';
+import { configurationOf, termAt } from '../../../../machines/raft/log.ts';
 import { toAnchor } from '../../../../machines/raft/records.ts';
 import { senderOf } from '../../../../machines/raft/server-context.ts';
 import { watchActions } from '../../../tools/simulation/watch/instrumented-program.ts';
@@ -53,11 +53,11 @@ export function raftInvariants(
     const { node } = program;
     const watch = (actions: readonly string[], check: Parameters<typeof watchActions>[3]) =>
       watchActions(program, 'server', actions, (args) => runCheck(() => check(args)));
-    watch(['becomeLeader'], ({ context }) => {
-      const { term, log } = context as { readonly term: number; readonly log: Log };
-      elections.becameLeader(node, term, configurationOf(log));
-      leaders.becameLeader(node, term, log);
-    });
+    watch(['becomeLeader'], ({ context: { term, log } }) => leaders.becameLeader(node, term, log));
+    // An instrument that is added later runs earlier.
+    watch(['becomeLeader'], ({ context: { term, log } }) =>
+      elections.becameLeader(node, term, configurationOf(log)),
+    );
     watch(CONFIGURED, ({ context }) => checkLatestConfiguration(node, context.log, history));
     watch(['countVote'], ({ context, event }) => {
       if (event.type === 'voteReply') answers.voteArrives(senderOf(event), context.member, event.term);

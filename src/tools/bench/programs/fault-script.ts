@@ -3,11 +3,12 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import type { NodeGroup } from '../../../cluster/node-group.ts';
 import { ACTIONS } from '../../scenario/actions.ts';
 import { bindCommand, command } from '../../scenario/command.ts';
+import type { CommandLine } from '../../scenario/errors.ts';
 import { BadScenarioError, ScenarioFailedError } from '../../scenario/errors.ts';
 import { type FaultRun, faultCommands } from '../../scenario/fault-commands.ts';
 import { Language } from '../../scenario/language.ts';
 import { LineReader } from '../../scenario/line-reader.ts';
-import { type BoundLine, bindLines, type CommandLine } from '../../scenario/parse.ts';
+import { type BoundLine, bindLines } from '../../scenario/parse.ts';
 import { type FaultTarget, ScriptFaults } from '../../scenario/script-faults.ts';
 import { StartScope, server } from '../../scenario/server-ids.ts';
 import { type SleepRun, sleepCommand } from '../../scenario/sleep-command.ts';
@@ -84,7 +85,7 @@ export class FaultScript {
         await step.act(run);
       } catch (cause) {
         if (!signal.aborted)
-          throw cause instanceof SynodError ? new ScenarioFailedError(this.#file, step.line, cause) : cause;
+          throw cause instanceof SynodError ? new ScenarioFailedError(this.#file, step, cause) : cause;
       }
       if (signal.aborted) return;
       ended(step);

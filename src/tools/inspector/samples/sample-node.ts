@@ -1,11 +1,13 @@
+import { inspectable } from '../../../../actors/core/inspection/inspection.ts';
 import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { ClusterSample, ElectionTimer, NodeSample } from './samples.ts';
 
-/** Reads the data of a protocol from a node. A node on another thread loads `module`, and calls its export `probe`. */
+/** Reads the data of a protocol from a node. A node on another thread loads `module`, and calls its export `probe` with `options`. */
 export interface Sampler {
   readonly module: string;
+  readonly options?: unknown;
   probe(contents: NodeContents): NodeSample;
 }
 
@@ -27,6 +29,18 @@ export function sampleNode(contents: NodeContents, read: () => Partial<NodeSampl
     if (isSynodError(error)) return { isUp, isDamaged: true };
     throw error;
   }
+}
+
+const TEXT_LENGTH_MAX = 60;
+
+/** Returns a value as the text of a cell. */
+export function valueText(value: unknown): string {
+  const plain = inspectable(value);
+  const text =
+    typeof plain === 'object'
+      ? JSON.stringify(plain, (_, part) => (typeof part === 'bigint' ? String(part) : part))
+      : String(plain);
+  return text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX - 1)}…` : text;
 }
 
 export function sampleWorld(world: SimulatedHost, sampler: Sampler | undefined): ClusterSample {

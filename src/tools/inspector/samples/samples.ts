@@ -1,7 +1,7 @@
 /* What the Cluster view knows about each node, as JSON. Each list has only the latest items. */
 
 /** The kind of data that a protocol is about. */
-export type SampleKind = 'raft' | 'paxos' | 'transactions' | 'versions';
+export type SampleKind = 'raft' | 'paxos' | 'transactions' | 'versions' | 'table';
 
 export interface ClusterSample {
   /** The time from which the timers count. */
@@ -18,6 +18,14 @@ export interface NodeSample {
   readonly paxos?: PaxosSample;
   readonly transactions?: TransactionsSample;
   readonly versions?: VersionsSample;
+  readonly table?: RowSample;
+}
+
+/** A node's row in the table of a user's protocol. */
+export interface RowSample {
+  /** The state of the role, or why there are no cells. */
+  readonly summary: string;
+  readonly cells: readonly (readonly [column: string, text: string])[];
 }
 
 export interface ElectionTimer {
@@ -51,6 +59,8 @@ export interface PaxosSample {
   readonly accepted: readonly { readonly slot: number; readonly ballot: string; readonly text: string }[];
   /** All slots up to this one are decided. */
   readonly applied: number;
+  /** The number of acceptors that choose a value, unless that is a majority. */
+  readonly quorum?: number;
   /** The decided values that the replica still has. */
   readonly decided: readonly { readonly slot: number; readonly text: string }[];
   readonly replies: readonly Replies[];

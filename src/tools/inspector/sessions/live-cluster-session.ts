@@ -1,3 +1,4 @@
+import type { Application } from '../../../../machines/replication/application/application.ts';
 import type { AnyCluster } from '../../../cluster/any-cluster.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
@@ -21,8 +22,9 @@ export async function liveClusterSession(
   cluster: Cluster | TransactionCluster | EventualCluster,
   prompt: Prompt,
   actors?: Actors,
+  variant?: string,
 ): Promise<LiveSession> {
-  const { view, sampler } = await loadDisplay(nameOfChoice(cluster));
+  const { view, sampler } = await loadDisplay(variant ?? nameOfChoice(cluster));
   const names =
     actors === undefined
       ? { title: view.title, subtitle: 'live' }
@@ -30,21 +32,32 @@ export async function liveClusterSession(
   return new LiveSession({ introduction: { ...names, view }, sampler, cluster, prompt, actors });
 }
 
-/** Creates an inspector session for a cluster of any protocol, with the commands of its shell. */
-export async function anyClusterSession(cluster: AnyCluster): Promise<LiveSession> {
-  const prompt = pagePrompt(cluster);
+/**
+ * Creates an inspector session for a cluster of any protocol, with the commands of its shell.
+ * @param module The URL of the user's protocol or variant that the cluster runs, if it is known.
+ */
+export async function anyClusterSession(
+  cluster: AnyCluster,
+  module?: string,
+  applications?: readonly Application[],
+): Promise<LiveSession> {
+  const prompt = pagePrompt(cluster, applications);
   if (cluster instanceof ProgramCluster) {
     const isRemote = !isLocal(cluster) || NodeGroup.hasProcesses(cluster);
-    const view = programViewOf(cluster.protocol, Object.keys(await cluster.charts()));
+    const { view, sampler } =
+      module === undefined
+        ? { view: programViewOf(cluster.protocol, Object.keys(await cluster.charts())) }
+        : await loadDisplay(module);
     const subtitle = isRemote ? SAMPLED : 'live';
     return new LiveSession({
       introduction: { title: view.title, subtitle, view },
+      sampler,
       cluster,
       prompt,
       polled: isRemote ? cluster : undefined,
     });
   }
-  const display = await loadDisplay(nameOfChoice(cluster));
+  const display = await loadDisplay(module ?? nameOfChoice(cluster));
   if (NodeGroup.hasProcesses(cluster)) {
     const { view, sampler } = display;
     return new LiveSession({
@@ -56,7 +69,7 @@ export async function anyClusterSession(cluster: AnyCluster): Promise<LiveSessio
     });
   }
   if (cluster.nodes.some((node) => NodeGroup.runsHere(cluster, node)))
-    return liveClusterSession(cluster, prompt);
+    return liveClusterSession(cluster, prompt, undefined, module);
   const view = statusViewOf(display.view.title);
   const introduction = { title: view.title, subtitle: 'on hosts, status only', view };
   return new LiveSession({ introduction, cluster, prompt, polled: statusSource(cluster) });

@@ -91,7 +91,7 @@ export class LiveSession implements Session {
   /** Always samples the present. The disk of a node that is down is not opened, so it keeps its last sample. */
   async sample(): Promise<ClusterSample> {
     const { cluster, sampler } = this.#options;
-    const probe = sampler && { module: sampler.module, options: undefined };
+    const probe = sampler && { module: sampler.module, options: sampler.options };
     const sampleOf = async (node: string): Promise<[string, NodeSample]> => {
       const sample =
         probe &&

@@ -6,6 +6,7 @@ import { narrationOf } from '../../scenario/narration.ts';
 import { runSteps } from '../../scenario/run-script.ts';
 import { parseScenario, type Scenario } from '../../scenario/scenario.ts';
 import { ScriptSimulator } from '../../scenario/script-simulator.ts';
+import { loadUserCode, type Overrides, type UserCode } from '../../scenario/user-code.ts';
 import { pagePrompt } from '../../shell/page-prompt.ts';
 import type { HistoryRecord, NarrationEvent, OrderEvent } from '../messages.ts';
 import { loadDisplay } from '../protocol-display.ts';
@@ -24,17 +25,18 @@ const PRINTED_LINES_MAX = 100;
 export async function scriptSession(
   file: string,
   content: string,
-  protocol?: string,
+  overrides: Overrides = {},
 ): Promise<SimulatedSession> {
-  const scenario = parseScenario(file, content, protocol);
+  const code = await loadUserCode(file, content, overrides);
+  const scenario = parseScenario(file, content, overrides.protocol, code);
   const narration = narrationOf(content);
   const { view, sampler } = await loadDisplay(
-    scenario.kind === 'module' ? moduleUrlOf(scenario.protocol) : scenario.kind,
+    scenario.kind === 'module' ? moduleUrlOf(scenario.protocol) : (code.variant?.url ?? scenario.kind),
   );
   const session = new SimulatedSession({
     introduction: { title: view.title, subtitle: basename(file), view, isScript: true },
     sampler,
-    make: (trace) => play(scenario, narration, trace),
+    make: (trace) => play(scenario, code, narration, trace),
   });
   await session.started;
   return session;
@@ -42,6 +44,7 @@ export async function scriptSession(
 
 async function play(
   { file, script, seed = DEFAULT_SEED }: Scenario,
+  { user }: UserCode,
   narration: ReturnType<typeof narrationOf>,
   trace: (record: HistoryRecord) => void,
 ): Promise<Simulation> {
@@ -97,7 +100,7 @@ async function play(
   );
   return {
     ...created,
-    prompt: pagePrompt(created.cluster),
+    prompt: pagePrompt(created.cluster, user.applications),
     script: {
       signal: ending.signal,
       interrupt: () =>

@@ -1,16 +1,20 @@
 import type { SimulatedHost, TraceRecord } from '../../../../actors/hosts/simulated/index.ts';
-import { BUILT_IN_APPLICATIONS } from '../../../applications/built-in.ts';
+import type { Application } from '../../../../machines/replication/application/application.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
 import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
 import { type ClusterProtocolName, choiceOf } from '../../built-in-protocols.ts';
 import type { Prompt } from '../../shell/page-prompt.ts';
-import { createSimulatedCluster } from '../../simulation/simulated-cluster.ts';
+import { simulateCluster } from '../../simulation/simulated-cluster.ts';
+import { withBuiltIns } from '../../simulation/user-applications.ts';
 import { loadDisplay } from '../protocol-display.ts';
 import { SimulatedSession } from './simulated-session.ts';
 
 export interface SimulatedClusterSessionOptions {
   readonly protocol: ClusterProtocolName;
+  /** The URL of a variant of that protocol. */
+  readonly variant?: string;
+  readonly applications?: readonly Application[];
   readonly nodes: number;
   readonly seed: number;
   readonly prompt: (cluster: Cluster | TransactionCluster | EventualCluster) => Prompt;
@@ -20,8 +24,8 @@ export interface SimulatedClusterSessionOptions {
 export async function simulatedClusterSession(
   options: SimulatedClusterSessionOptions,
 ): Promise<SimulatedSession> {
-  const { protocol, seed, prompt } = options;
-  const { view, sampler } = await loadDisplay(protocol);
+  const { protocol, variant, seed, prompt } = options;
+  const { view, sampler } = await loadDisplay(variant ?? protocol);
   return new SimulatedSession({
     introduction: { title: view.title, subtitle: `seed ${seed}`, view },
     sampler,
@@ -34,18 +38,11 @@ export async function simulatedClusterSession(
 }
 
 function clusterOf(
-  { protocol, nodes, seed }: SimulatedClusterSessionOptions,
+  { protocol, variant, applications = [], nodes, seed }: SimulatedClusterSessionOptions,
   trace: (record: TraceRecord) => void,
 ): { readonly cluster: Cluster | TransactionCluster | EventualCluster; readonly world: SimulatedHost } {
   // The inspector shows heartbeats.
   const world = { nodes, seed, trace, skipIdle: false };
-  const choice = choiceOf(protocol);
-  switch (choice.protocol) {
-    case 'eventual':
-      return createSimulatedCluster({ ...world, ...choice });
-    case '2pc':
-      return createSimulatedCluster({ ...world, ...choice });
-    default:
-      return createSimulatedCluster({ ...world, ...choice, application: BUILT_IN_APPLICATIONS });
-  }
+  const options = { ...world, ...choiceOf(protocol), application: withBuiltIns(applications) };
+  return simulateCluster(options, variant);
 }

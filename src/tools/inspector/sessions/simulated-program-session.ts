@@ -14,10 +14,11 @@ export async function simulatedProgramSession(
   seed: number,
   size: number = protocol.sizes({})[0]!,
 ): Promise<SimulatedSession> {
-  const { view } = await displayOf(protocol);
+  const { view, sampler } = await displayOf(protocol);
   const nodes = Array.from({ length: size }, (_, node) => String(node));
   return new SimulatedSession({
     introduction: { title: view.title, subtitle: `seed ${seed}`, view },
+    sampler,
     make: (trace) => {
       const world = { seed, trace, skipIdle: false };
       const system = new ProgramSystem(protocol.definition, { seed, nodes, world, instruments: [] });

@@ -1,5 +1,5 @@
 import { isBinary } from '../../../../actors/encoding/plain-data.ts';
-import { BUILT_IN_APPLICATIONS } from '../../../applications/built-in.ts';
+import type { Application } from '../../../../machines/replication/application/application.ts';
 import type { ChatServiceClient } from '../../../applications/chat-service/client.ts';
 import { openChatroom } from '../../../applications/chatroom/client.ts';
 import { type KeyValueStore, openKeyValueStore } from '../../../applications/key-value-store/client.ts';
@@ -8,20 +8,25 @@ import type { Client } from '../../../client/client.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { LinkEndpoint, LinkOptions } from '../../../cluster/link-controls.ts';
 import type { ProtocolName } from '../../../cluster/protocols.ts';
+import { withBuiltIns } from '../../simulation/user-applications.ts';
 import { hasCode } from '../errors.ts';
 import { creatorIn } from '../open-cluster.ts';
 import { type ScriptStore, unreachable } from '../shared-commands.ts';
+import { outputOfCall } from './application-calls.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
 import { TypedLocks } from './typed-locks.ts';
 
 const UNREACHABLE = ['SYNOD_NO_QUORUM', 'SYNOD_TIMEOUT'];
 
 /**
- * Returns a function that starts a real cluster for a script, running the built-in applications.
+ * Returns a function that starts a real cluster for a script, running the built-in applications and those of the user.
  */
-export function openChatCluster(protocol: ProtocolName): OpenChatSystem {
+export function openChatCluster(
+  protocol: ProtocolName,
+  applications: readonly Application[] = [],
+): OpenChatSystem {
   return async ({ servers, ...placement }) => {
-    const application = BUILT_IN_APPLICATIONS;
+    const application = withBuiltIns(applications);
     return new ClusterSystem(await creatorIn(placement)({ protocol, nodes: servers, application }));
   };
 }
@@ -44,6 +49,7 @@ class ClusterSystem implements ChatSystem {
       room: openChatroom(this.#cluster, client, sender),
       store: scriptStore(openKeyValueStore(client)),
       locks: new TypedLocks(openLocks(client), `client ${sender}`),
+      call: (kind, call) => orUnreachable(outputOfCall(client, kind, call)),
     };
   }
 

@@ -1,11 +1,14 @@
+import type { Application } from '../../../../machines/replication/application/application.ts';
 import { TEXT_BYTES_MAX } from '../../../applications/chatroom/application.ts';
 import { KEY_BYTES_MAX } from '../../../client/limits.ts';
 import type { ProtocolName } from '../../../cluster/protocols.ts';
+import type { CallKind } from '../../simulation/user-applications.ts';
 import { bounded, command, labelled, optional, quotable, text, wholeNumber } from '../command.ts';
 import { directionCommands, faultCommands } from '../fault-commands.ts';
 import type { Grammar } from '../grammar.ts';
 import { client, clientCount, StartScope, server, serverCount } from '../server-ids.ts';
 import { sharedCommands } from '../shared-commands.ts';
+import { CALL_DETAILS, CALL_EXAMPLES, callArgument, type TypedCall } from './application-calls.ts';
 import { ChatRun } from './chat-run.ts';
 import type { OpenChatSystem } from './chat-system.ts';
 
@@ -24,7 +27,15 @@ const one = command<StartScope, ChatRun, [number]>;
 export function chatGrammar(
   openSystem: OpenChatSystem,
   protocol: ProtocolName = 'paxos',
+  applications: readonly Application[] = [],
 ): Grammar<StartScope, ChatRun> {
+  const callCommand = (kind: CallKind) =>
+    command<StartScope, ChatRun, [number, TypedCall]>({
+      arguments: [client, callArgument(applications, kind)],
+      example: `0 ${CALL_EXAMPLES[kind]}`,
+      details: `${CALL_DETAILS} Prints ERR_CONN if no majority responds.`,
+      act: (run, id, call) => run.call(id, kind, call),
+    });
   return {
     protocol,
     commands: {
@@ -42,6 +53,8 @@ export function chatGrammar(
         details: 'Does not wait.',
         act: (run, sender, message) => run.sendMessage(sender, message),
       }),
+      execute: callCommand('execute'),
+      query: callCommand('query'),
       lock: named({
         arguments: [client, lockName],
         example: '0 import',

@@ -1,10 +1,12 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { ChatStatus } from '../../../applications/chat-service/chat-status.ts';
 import { type ChatServiceClient, chatServiceThrough } from '../../../applications/chat-service/client.ts';
+import type { CallKind } from '../../simulation/user-applications.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import { clockOf, sleepIn } from '../script-clock.ts';
 import { ScriptFaults } from '../script-faults.ts';
 import { type ScriptStore, type SharedRun, unreachable } from '../shared-commands.ts';
+import type { TypedCall } from './application-calls.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
 import { describeResponse, linesOfResponse, type ServiceResponse } from './service-commands.ts';
 
@@ -117,6 +119,11 @@ export class ChatRun implements ScenarioRun, SharedRun {
       put: (key, value) => this.#orUnreachable(() => store.put(key, value)),
       delete: (key) => this.#orUnreachable(() => store.delete(key)),
     };
+  }
+
+  async call(client: number, kind: CallKind, call: TypedCall): Promise<void> {
+    const line = await this.#orUnreachable(() => this.#member(client).call(kind, call));
+    this.print(line === unreachable ? 'ERR_CONN' : line);
   }
 
   async lock(client: number, name: string): Promise<void> {

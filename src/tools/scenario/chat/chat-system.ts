@@ -1,8 +1,10 @@
 import type { ChatServiceClient } from '../../../applications/chat-service/client.ts';
 import type { Chatroom } from '../../../applications/chatroom/client.ts';
+import type { CallKind } from '../../simulation/user-applications.ts';
 import type { Placement } from '../open-cluster.ts';
 import type { FaultTarget } from '../script-faults.ts';
-import type { ScriptStore } from '../shared-commands.ts';
+import type { ScriptStore, Unreachable } from '../shared-commands.ts';
+import type { TypedCall } from './application-calls.ts';
 import type { TypedLocks } from './typed-locks.ts';
 
 /** The interface that scripts use to act as a chat room client. */
@@ -10,6 +12,8 @@ export interface ChatMember {
   readonly room: Omit<Chatroom, keyof AsyncDisposable>;
   readonly store: ScriptStore;
   readonly locks: TypedLocks;
+  /** Calls a user's application, and returns the line to print. */
+  call(kind: CallKind, call: TypedCall): Promise<string | Unreachable>;
 }
 
 /** The interface that scripts use to control a cluster that runs the chat room. */

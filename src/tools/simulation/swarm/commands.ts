@@ -1,5 +1,6 @@
 import { isTypeScript } from '../../../../actors/support/module-files.ts';
 import { shellQuoted } from '../../../support/text.ts';
+import { partsOf } from '../../../traces/protocol-reference.ts';
 import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from '../faults/index.ts';
 
 /**
@@ -53,7 +54,7 @@ const LOADER = /(?<=^| )(?:--import|--require|-r|--loader|--experimental-loader)
 function synodFor(protocol: string): string {
   const flags = process.execArgv.map((flag) => (flag.includes(' ') ? JSON.stringify(flag) : flag));
   const loaders = [process.env.NODE_OPTIONS ?? '', ...flags].join(' ').match(LOADER);
-  if (loaders === null || !isTypeScript(protocol)) return 'npx synod';
+  if (loaders === null || !Object.values(partsOf(protocol)).some(isTypeScript)) return 'npx synod';
   return `NODE_OPTIONS=${shellQuoted([...new Set(loaders)].join(' '))} npx synod`;
 }
 
@@ -62,7 +63,11 @@ function commandFor(
   { protocol, faults, nodes, settings = {} }: SeedSettings,
   seed: number,
 ): string {
-  const parts = [synodFor(protocol), command, '--protocol', shellQuoted(protocol), '--seed', String(seed)];
+  const modules = Object.entries(partsOf(protocol)).flatMap(([part, module]) => [
+    `--${part}`,
+    shellQuoted(module),
+  ]);
+  const parts = [synodFor(protocol), command, ...modules, '--seed', String(seed)];
   if (faults !== undefined) {
     const on = FAULT_NAMES.filter((name) => (faults[name] ?? 0) > 0);
     parts.push('--faults', on.map((name) => nameAndStrength(name, faults[name]!)).join(','));

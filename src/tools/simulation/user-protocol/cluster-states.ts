@@ -29,7 +29,7 @@ export class ClusterStates {
   readonly #dropped = new Set<string>();
   readonly #shownAsRestarted = new Set<string>();
 
-  constructor({ keepsDone = [] }: ProtocolDefinition, nodes: readonly string[]) {
+  constructor({ keepsDone = [] }: Pick<ProtocolDefinition, 'keepsDone'>, nodes: readonly string[]) {
     this.#nodes = nodes;
     this.#kept = keepsDone;
   }

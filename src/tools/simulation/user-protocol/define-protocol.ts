@@ -17,7 +17,7 @@ import { CONSISTENCY_MODEL } from '../../checks/models.ts';
 import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { SimulatedProtocol, SystemOptions } from '../system.ts';
 import { faultsOf, SUPPORTED_FAULTS } from './assumptions.ts';
-import type { Assumptions, ProtocolDefinition } from './definition.ts';
+import type { Assumptions, NodeTable, ProtocolDefinition } from './definition.ts';
 import { ProgramSystem } from './program-system.ts';
 import { INVARIANTS } from './properties.ts';
 
@@ -74,6 +74,7 @@ const DEFINITION = required(
     clients: whole(1),
     faults: listOf(`the faults ${SUPPORTED_FAULTS.join(', ')}`, oneOf(SUPPORTED_FAULTS).accepts),
     recoveryMsMax: milliseconds(1),
+    table: optionsOf<NodeTable>({ title: required(text), role: required(text), cells: required(callback) }),
   }),
 );
 

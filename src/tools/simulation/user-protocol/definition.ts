@@ -68,6 +68,18 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly faults?: readonly FaultName[];
   /** Operations must complete within this much virtual time after the last fault. Defaults to 10,000 ms. */
   readonly recoveryMsMax?: number;
+  /** The table that the inspector's Cluster view shows below the nodes. */
+  readonly table?: NodeTable;
+}
+
+/** A table with a row for each node. */
+export interface NodeTable {
+  readonly title: string;
+  /** The role whose actor fills the row of a node. */
+  readonly role: string;
+  /** Returns the cells of a row by their column. The first 12 are shown. Do not modify the context. */
+  // biome-ignore lint/suspicious/noExplicitAny: only the author knows the context.
+  readonly cells: (actor: RoleActor<any>) => Readonly<Record<string, unknown>>;
 }
 
 /** The assumptions of a protocol about its environment. */

@@ -21,7 +21,7 @@ export async function loadDefinedProtocol(url: string): Promise<DefinedProtocol>
   throw new BadOptionError(
     'protocol',
     url,
-    'a module that exports the result of defineProtocol as `protocol`',
+    'a module that exports the result of defineProtocol or defineVariant as `protocol`',
   );
 }
 

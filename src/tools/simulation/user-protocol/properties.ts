@@ -12,6 +12,8 @@ export const INVARIANTS: Rule = {
   isRequired: true,
 };
 
+type InvariantsOf<State> = Readonly<Record<string, (state: State) => unknown>>;
+
 /** The errors that JavaScript throws for faulty code. No assertion library throws them. */
 const FAULTY_CODE = ['TypeError', 'ReferenceError', 'SyntaxError', 'RangeError'];
 
@@ -19,9 +21,11 @@ const FAULTY_CODE = ['TypeError', 'ReferenceError', 'SyntaxError', 'RangeError']
  * Returns a function that checks the invariants of one run against a state. The function throws a `Violation` for
  * the first invariant that does not hold, and a `BadProtocolError` for one that cannot be evaluated.
  */
-export function invariantChecker({
+export function invariantChecker<State = ClusterState>({
   invariants: given = {},
-}: ProtocolDefinition): (state: ClusterState) => void {
+}: {
+  readonly invariants?: InvariantsOf<State> | (() => InvariantsOf<State>) | undefined;
+}): (state: State) => void {
   const invariants = typeof given === 'function' ? given() : given;
   checkOption(INVARIANTS, invariants, 'invariants');
   return (state) => {

@@ -5,9 +5,13 @@ import { userLocationOf } from './mistakes.ts';
 export class UnseededWatch implements Disposable {
   /** Describes the first call and its remedy. Undefined if there was none. */
   found: string | undefined;
+  readonly #remedy: (substitute: string) => string;
   readonly #originals = { random: Math.random, date: Date, now: performance.now };
 
-  constructor() {
+  constructor(
+    remedy = (substitute: string): string => `Use the \`${substitute}\` that the program receives`,
+  ) {
+    this.#remedy = remedy;
     const { random, date, now } = this.#originals;
     Math.random = this.#watched('Math.random', 'random', random);
     globalThis.Date = virtualDate(date, this.#watched('Date', 'timeMs', date.now));
@@ -22,7 +26,7 @@ export class UnseededWatch implements Disposable {
     return () => {
       const location = this.found === undefined ? userLocationOf(new Error()) : undefined;
       if (location !== undefined)
-        this.found = `${location}: ${name} is not deterministic. Use the \`${substitute}\` that the program receives`;
+        this.found = `${location}: ${name} is not deterministic. ${this.#remedy(substitute)}`;
       return original();
     };
   }

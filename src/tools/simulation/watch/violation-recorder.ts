@@ -1,3 +1,5 @@
+import { unlessOff } from '../violation.ts';
+
 /**
  * Runs a check and records any error, so that the error is not mistaken for a failure of the node that is
  * currently running.
@@ -6,6 +8,8 @@ export type RunCheck = (check: () => void) => void;
 
 /** Records the first violation. */
 export class ViolationRecorder {
+  /** The names of the invariants whose violations are not recorded. */
+  off: ReadonlySet<string> = new Set();
   #first: { readonly error: unknown } | undefined;
 
   readonly runCheck: RunCheck = (check) => {
@@ -17,6 +21,11 @@ export class ViolationRecorder {
   };
 
   record(error: unknown): void {
+    this.#first ??= unlessOff(error, this.off);
+  }
+
+  /** Records a violation, even if an invariant of its name is turned off. */
+  recordAlways(error: unknown): void {
     this.#first ??= { error };
   }
 

@@ -18,7 +18,7 @@ describe('the login to a host of a testbed', () => {
     const via = [process.execPath, ...nodeArguments(FAKE_LOGIN), folder()];
     await using launcher = new WatchdogLauncher({
       testbed: testbedOf({ on: `${user}@localhost`, via }),
-      module: 'node:fs',
+      modules: ['node:fs'],
       dataDir: undefined,
       tlsFolder: undefined,
     });

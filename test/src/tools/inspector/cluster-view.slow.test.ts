@@ -35,6 +35,7 @@ const STOPS = [
   ['A Raft leader', 3, /votes: has 1, needs 2.*commit index 2.*send milk\s+term 1\s[^✓]/s],
   ['Two-phase commit', 3, /1\.2: set drink milk.*BEGIN, COMMIT.*READY · voted yes · BLOCKED/s],
   ['Paxos Commit', 3, /stores drink = milk.*COMMIT · voted yes.*1 voted yes, 2 voted yes/s],
+  ['An acceptor', 4, /slot 2 ✗ 2 values chosen.*send milk.*send milk.*it has decided no-op.*no-op/s],
   ['A partition', 4, /routes to 1, 2\s+juice\s+\[0:2\] from 0\s+milk\s+\[0:1 2:1\]/s],
 ] as const;
 
@@ -165,7 +166,7 @@ describe('the Cluster view', () => {
     const session = await scriptSession(
       'a',
       '# coordinator: replicated\nstart 2 1\nvoteNo 1\nset 0 a 1\nallClear',
-      '2pc',
+      { protocol: '2pc' },
     );
     await session.order({ do: 'comment' });
     await using inspector = await InspectorServer.open(session);

@@ -7,7 +7,7 @@ import type { HistoryRecord } from '../../../../src/tools/inspector/messages.ts'
 import type { ClusterSample } from '../../../../src/tools/inspector/samples/samples.ts';
 import { scriptSession } from '../../../../src/tools/inspector/sessions/script-session.ts';
 import type { Session } from '../../../../src/tools/inspector/sessions/session.ts';
-import { parseScenario } from '../../../../src/tools/scenario/scenario.ts';
+import { loadScenario } from '../../../../src/tools/scenario/scenario.ts';
 import { rejectionOf } from '../../../errors.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 
@@ -139,6 +139,15 @@ const CHECKS: Record<string, (trace: string, stops: ClusterSample['nodes'][]) =>
     ]);
     expect(stops[4]![1]!.versions!.keys[0]!.versions.map(({ clock }) => clock)).to.deep.equal(['0:3 2:1']);
   },
+  'An acceptor breaks its promise'(_trace, stops) {
+    const inSlot = (stop: number, part: 'accepted' | 'decided') =>
+      Object.values(stops[stop]!).map(({ paxos }) => paxos![part].find(({ slot }) => slot === 2)?.text);
+    expect(inSlot(1, 'accepted')).to.deep.equal(['send milk', undefined, undefined]);
+    expect(inSlot(2, 'accepted')).to.deep.equal(['send milk', 'no-op', 'no-op']);
+    expect(inSlot(2, 'decided')).to.deep.equal([undefined, 'no-op', 'no-op']);
+    expect(inSlot(3, 'accepted')).to.deep.equal(['send milk', 'send milk', 'no-op']);
+    expect(inSlot(3, 'decided')).to.deep.equal(['send milk', 'no-op', 'no-op']);
+  },
 };
 
 describe('the lesson', () => {
@@ -149,7 +158,8 @@ describe('the lesson', () => {
       CHECKS[title]!(traceOf(session), stops);
 
       const times: string[] = [];
-      const scenario = parseScenario(name, readFileSync(new URL(`${name}.test`, FOLDER), 'utf8'));
+      const file = fileURLToPath(new URL(`${name}.test`, FOLDER));
+      const scenario = await loadScenario(file, readFileSync(file, 'utf8'));
       await scenario.run({ dataDir: '', print() {}, watch: ({ state }) => void times.push(state) });
       expect(times).to.deep.equal(
         recordsOf(session).flatMap(({ event, atMs }) =>
@@ -187,7 +197,7 @@ describe('a script in the inspector', () => {
     await using session = await scriptSession(
       'a',
       'start 2\nsleep 500000\nrequest 1/server {"type":"read","value":7}',
-      module,
+      { protocol: module },
     );
     await play(session);
     expect(outputOf(session)).to.deep.equal(['{"type":"echo","value":7}']);
@@ -203,7 +213,7 @@ describe('a script in the inspector', () => {
         await using session = await scriptSession(
           'a',
           `start 3 1\n${command} 0 ${message}\nset 0 a 1\nget 0 a`,
-          protocol,
+          { protocol },
         );
         await play(session);
         expect(expectInOrder(traceOf(session), 'set 0 a 1', 'crash 0')[0]!.split(message)).to.have.length(

@@ -6,6 +6,8 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import type { AnyCluster } from '../../../../src/cluster/any-cluster.ts';
+import { Cluster } from '../../../../src/cluster/cluster.ts';
+import { ProgramCluster } from '../../../../src/cluster/programs/program-cluster.ts';
 import {
   chatroom,
   chatService,
@@ -13,20 +15,23 @@ import {
   createCluster,
   joinCluster,
   kv,
+  lockService,
   startProgram,
 } from '../../../../src/index.ts';
 import { anyClusterSession } from '../../../../src/tools/inspector/sessions/live-cluster-session.ts';
 import { ACTIONS, type Action, type ProtocolKind } from '../../../../src/tools/scenario/actions.ts';
-import { parseScenario } from '../../../../src/tools/scenario/scenario.ts';
+import { loadScenario } from '../../../../src/tools/scenario/scenario.ts';
 import { ClusterShell } from '../../../../src/tools/shell/cluster-shell.ts';
 import { Master } from '../../../../src/tools/shell/master.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
 import { temporaryPaths } from '../../durable/harness.ts';
+import { bank } from '../own-code/bank.ts';
 import { type Typist, typistOf } from './typist.ts';
 
 const MODULE = moduleBeside('./echo-protocol', import.meta.url);
-const application = [kv, chatroom, chatService];
+const BANK = moduleBeside('../own-code/bank', import.meta.url);
+const application = [kv, chatroom, chatService, lockService, bank];
 const OPTIONS = {
   paxos: { protocol: 'paxos', application },
   raft: { protocol: 'raft', application },
@@ -64,7 +69,7 @@ async function runExamples(
   const lines: string[] = [];
   const run = async (line: string): Promise<void> => {
     lines.push(line);
-    expect(await type(line), line).to.match(/[a-z]/i);
+    expect(await type(line), line).to.match(/^(execute|query)/i.test(line) ? /^\d/ : /[a-z]/i);
   };
   // A scheduled crash or a no vote would disturb the other commands.
   const isLast = ({ name }: Action): number => Number(/^(timeBomb|crash[AB]|voteNo)/.test(name));
@@ -91,7 +96,11 @@ async function expectHelp(type: Typist, actions: readonly Action[]): Promise<voi
 const without = (actions: readonly Action[], ...names: string[]) =>
   actions.filter(({ name }) => !names.includes(name));
 const shellOf = (cluster: AnyCluster) =>
-  ClusterShell.open(cluster, { inspect: async () => 'url', module: MODULE.href });
+  ClusterShell.open(cluster, {
+    inspect: async () => 'url',
+    ...(cluster instanceof ProgramCluster && { module: MODULE.href }),
+    ...(cluster instanceof Cluster && { user: { applications: [bank], module: BANK.href, workloads: [] } }),
+  });
 const messageOf = async (typing: Promise<string>) => (await rejectionOf(typing)).message;
 
 describe('the commands of the table', () => {
@@ -152,12 +161,13 @@ describe('the commands of the table', () => {
         protocol === 'paxos-commit'
           ? ['# protocol: 2pc', '# coordinator: replicated']
           : [`# protocol: ${protocol === 'module' ? fileURLToPath(MODULE) : protocol}`];
+      if (protocol === 'paxos' || protocol === 'raft') headings.push(`# application: ${fileURLToPath(BANK)}`);
       const opening = [...headings, ...(protocol === 'eventual' ? ['join 0', 'join 1', 'move 5 0'] : [])];
       await type(...opening);
       const actions = ACTIONS.filter(({ scripts }) => scripts.includes(protocol));
       await expectHelp(type, [...actions, ...ACTIONS.slice(-3)]);
       const lines = await runExamples(type, actions, master.language.names);
-      expect(() => parseScenario('a.test', [...opening, ...lines].join('\n'))).to.not.throw();
+      await loadScenario('a.test', [...opening, ...lines].join('\n'));
     });
   }
 

@@ -18,4 +18,9 @@ export const protocol = defineProtocol({
   program: import.meta.url,
   messages: ['read'],
   async workload() {},
+  table: {
+    title: 'Echoes',
+    role: 'server',
+    cells: ({ node }) => ({ node, markup: ['<b>'], none: undefined }),
+  },
 });

@@ -5,10 +5,17 @@ import { useAtMoment } from '../use-look.ts';
 import { PaxosSlots, RaftLogs } from './logs.tsx';
 import { Network } from './network.tsx';
 import type { ShownNode } from './node-table.tsx';
+import { OwnTable } from './own-table.tsx';
 import { Transactions } from './transactions.tsx';
 import { Versions } from './versions.tsx';
 
-const TABLES = { raft: RaftLogs, paxos: PaxosSlots, transactions: Transactions, versions: Versions };
+const TABLES = {
+  raft: RaftLogs,
+  paxos: PaxosSlots,
+  transactions: Transactions,
+  versions: Versions,
+  table: OwnTable,
+};
 
 /** Shows the nodes and their messages, and below them the data that the algorithm is about. */
 export function ClusterView() {

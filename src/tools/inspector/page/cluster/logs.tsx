@@ -40,33 +40,41 @@ export function RaftLogs({ nodes }: TableProps) {
 
 export function PaxosSlots({ nodes }: TableProps) {
   const samples = nodes.flatMap(({ paxos }) => paxos ?? []);
-  const decided = new Map(samples.flatMap((paxos) => paxos.decided.map(({ slot, text }) => [slot, text])));
+  const decided = samples.flatMap((paxos) => paxos.decided);
   const isDecided = (slot: number): boolean =>
-    decided.has(slot) || samples.some(({ applied }) => slot <= applied);
-  /** Returns the value that a majority has accepted in one ballot, which no node may know yet. */
-  const chosenIn = (slot: number): string | undefined => {
+    decided.some((one) => one.slot === slot) || samples.some(({ applied }) => slot <= applied);
+  const quorum = samples[0]?.quorum;
+  /** Returns the values that are decided, or that a quorum has accepted in one ballot. Correct rules allow only one. */
+  const chosenIn = (slot: number): string[] => {
     const accepted = samples.flatMap((paxos) => paxos.accepted.filter((one) => one.slot === slot));
     const count = (ballot: string): number => accepted.filter((one) => one.ballot === ballot).length;
-    return decided.get(slot) ?? accepted.find(({ ballot }) => count(ballot) > nodes.length / 2)?.text;
+    const chosen = accepted.filter(
+      ({ ballot }) => count(ballot) >= (quorum ?? Math.floor(nodes.length / 2) + 1),
+    );
+    return [...new Set([...decided.filter((one) => one.slot === slot), ...chosen].map(({ text }) => text))];
+  };
+  const stateOf = (slot: number) => {
+    const { length } = chosenIn(slot);
+    if (length > 1)
+      return (
+        <strong class="conflict" title={chosenIn(slot).join('\n')}>
+          ✗ {length} values chosen
+        </strong>
+      );
+    if (isDecided(slot)) return <em>✓ decided</em>;
+    return length === 0 ? <i>open</i> : <em>chosen</em>;
   };
   return (
     <NodeTable
       nodes={nodes}
       title="Acceptors"
-      legend="Ballot 2.1 is round 2 of node 1. A value is chosen, and filled, once a majority has accepted it in one ballot, and decided once a leader has their replies."
+      legend={`Ballot 2.1 is round 2 of node 1. A value is chosen, and filled, once ${quorum === undefined ? 'a majority' : `a quorum of ${quorum}`} has accepted it in one ballot, and decided once a leader has their replies.`}
       columns={lastPositions(
         samples.map(({ accepted, applied }) => Math.max(applied, accepted.at(-1)?.slot ?? 0)),
       )}
       heading={(slot) => (
         <>
-          slot {slot}{' '}
-          {isDecided(slot) ? (
-            <em>✓ decided</em>
-          ) : chosenIn(slot) === undefined ? (
-            <i>open</i>
-          ) : (
-            <em>chosen</em>
-          )}
+          slot {slot} {stateOf(slot)}
         </>
       )}
       summary={({ paxos }) => paxos && `promised ${paxos.promised}`}
@@ -75,11 +83,14 @@ export function PaxosSlots({ nodes }: TableProps) {
         if (accepted === undefined)
           return paxos && slot <= paxos.applied ? <small>its replica has the decision</small> : null;
         const { ballot, text } = accepted;
-        const hasLost = (chosenIn(slot) ?? text) !== text;
+        const chosen = chosenIn(slot);
+        const hasLost = chosen.length > 0 && !chosen.includes(text);
+        const own = paxos!.decided.find((one) => one.slot === slot)?.text ?? text;
         return (
-          <Chip colour={nodeColour(ballot.split('.')[1]!)} isFinal={chosenIn(slot) === text} text={text}>
+          <Chip colour={nodeColour(ballot.split('.')[1]!)} isFinal={chosen.includes(text)} text={text}>
             ballot {ballot}
             {hasLost ? ', not chosen' : ''}
+            {chosen.length > 1 && own !== text ? `, but it has decided ${own}` : ''}
           </Chip>
         );
       }}

@@ -6,7 +6,6 @@ import {
   type Entry,
   lastIndex,
   logAfter,
-  type Position,
   termAt,
 } from '../../../../../machines/raft/log.ts';
 import { quorumValue } from '../../../../../machines/raft/rules/quorum.ts';
@@ -19,8 +18,6 @@ import {
   replaceGuard,
 } from '../../../../../src/tools/simulation/watch/instrumented-program.ts';
 import { early } from './early.ts';
-
-const HIGHEST: Position = { index: Number.MAX_SAFE_INTEGER, term: Number.MAX_SAFE_INTEGER };
 
 /** Bugs to plant in Raft, to prove that the simulator finds them. */
 export const RAFT_BUGS: Readonly<Record<string, Instrument<OpenRaft>>> = {
@@ -38,21 +35,11 @@ export const RAFT_BUGS: Readonly<Record<string, Instrument<OpenRaft>>> = {
   },
 
   'a server votes for a candidate with an outdated log': (program) => {
-    replaceGuard(program, 'server', 'grantsVote', ({ context, event }, original) =>
-      original({ context, event: { ...event, last: HIGHEST } }),
-    );
-    for (const action of ['answerPreVote', 'answerVote']) {
-      replaceAction(program, 'server', action, ({ context, event }, original) =>
-        original({ context, event: { ...event, last: HIGHEST } }),
-      );
-    }
+    replaceGuard(program, 'server', 'isUpToDate', () => true);
   },
 
   'a server votes twice in a term': (program) => {
-    replaceAction(program, 'server', 'answerVote', ({ context, event }, original) => {
-      if (context.votedFor !== undefined && event.term === context.term) context.votedFor = undefined;
-      return original({ context, event });
-    });
+    replaceGuard(program, 'server', 'hasVoteLeft', ({ context, event }) => event.term === context.term);
   },
 
   'a candidate counts votes of earlier terms': (program) => {
@@ -84,7 +71,7 @@ export const RAFT_BUGS: Readonly<Record<string, Instrument<OpenRaft>>> = {
   },
 
   'a vote is sent before the flush': (program) => {
-    replaceAction(program, 'server', 'answerVote', (args, original) => early(original(args)));
+    replaceAction(program, 'server', 'grantVote', (args, original) => early(original(args)));
   },
 
   'a leader replies before its own flush': (program) => {

@@ -80,11 +80,12 @@ export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
   {
     what: 'a leader reports a removal that is not on its disk',
     protocol: 'raft',
-    instrument: forRaft((program) =>
-      replaceAction(program, 'server', 'answerPreVote', (args, original) => {
-        const { to, message } = original(args) as Extract<Effect, { effect: 'send' }>;
-        return sendEarly(to, message);
-      }),
-    ),
+    instrument: forRaft((program) => {
+      for (const answer of ['grantPreVote', 'denyPreVote'])
+        replaceAction(program, 'server', answer, (args, original) => {
+          const { to, message } = original(args) as Extract<Effect, { effect: 'send' }>;
+          return sendEarly(to, message);
+        });
+    }),
   },
 ];

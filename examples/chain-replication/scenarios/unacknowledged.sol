@@ -1,0 +1,3 @@
+ERR_CONN
+{"type":"value","value":7}
+forwarding
