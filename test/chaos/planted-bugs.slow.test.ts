@@ -27,7 +27,8 @@ describe('chaos testing on threads finds the planted bug', () => {
         chaos((options) => LogSystem.start(protocol, options), { seed, durationMs: DURATION_MS, ...planted });
       for (const seed of pinnedFirst([pins.get(bug) ?? 1], SEEDS_MAX)) {
         const found = await rejectionIfAny(run(seed, { bug }));
-        if (found === undefined) continue;
+        // A server whose replica has saved its state notices the loss itself, before the checker has a chance.
+        if (found === undefined || /cannot commit entry \d+: the log ends/.test(found.message)) continue;
         expect(found.cause, found.message).to.be.instanceOf(Violation);
         // Threads race, so one miss does not mean that the pin is outdated.
         if (isPinning) pins.update(bug, seed);

@@ -36,7 +36,8 @@ export const BUGS: readonly Bug[] = [
     what: 'a bulk retry does not look at callers',
     mode: 'durable',
     invariant: 'a callee does no work after its fallback',
-    plant: () => patch(CallerCheck.prototype, { check: async () => ({ handled: undefined, callees: [], awaited: [] }) }),
+    plant: () =>
+      patch(CallerCheck.prototype, { check: async () => ({ handled: undefined, callees: [], awaited: [] }) }),
   },
   {
     what: 'retention does not wait for a failed caller',
