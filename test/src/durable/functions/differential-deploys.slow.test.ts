@@ -8,6 +8,7 @@ import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { addedStep, EDITS, edited, withDistinctNames } from './edits.ts';
 import {
   EVENT_TYPES,
+  hasDroppedStep,
   interpret,
   model,
   type Observation,
@@ -97,6 +98,7 @@ async function check(seed: number): Promise<{ kind: string; continued: number; s
     idleMs: 2 * TURN_MS,
     realWaitMs: 0,
     onDeadLetter: ignore,
+    onActorFailed: ignore,
     onWarning: ignore,
   });
   const notes = await system.start('sink', { id: '1' });
@@ -105,8 +107,8 @@ async function check(seed: number): Promise<{ kind: string; continued: number; s
   const update = async (): Promise<void> => {
     for (const [id, run] of active()) {
       const { status, isStranded, error } = await describe(id);
-      if (error !== undefined) throw error;
-      run.status = isStranded ? 'stranded' : (status as Run['status']);
+      if (error !== undefined && !hasDroppedStep(error, run.traces.at(-1)!, run.starts)) throw error;
+      run.status = isStranded ? 'stranded' : error === undefined ? (status as Run['status']) : 'done';
     }
   };
   const takeTurn = async (): Promise<void> => {

@@ -68,6 +68,17 @@ export function isCancellation(result: Observation['result']): boolean {
   return result?.isError === true && String(result.value).endsWith('was cancelled');
 }
 
+/** Whether a run has rightly failed because a helper, such as the loser of a race, has asked for a step just before the return. */
+export function hasDroppedStep(
+  { message }: { readonly message: string },
+  trace: readonly Observation[],
+  starts: readonly { readonly label: string }[],
+): boolean {
+  const begun = new Set([...starts, ...trace.filter(({ result }) => result)].map(({ label }) => label));
+  const isDropped = ({ label }: Observation) => label.startsWith('step') && !begun.has(label);
+  return message.includes('returned before it could start') && trace.some(isDropped);
+}
+
 /** Performs a leaf of a program. */
 export type Perform = (leaf: Leaf, call: Observation, signal?: AbortSignal) => Promise<unknown>;
 
