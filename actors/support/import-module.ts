@@ -15,6 +15,8 @@ const require = createRequire(import.meta.url);
  * is registered.
  */
 const imported = new Map<string, Promise<Module>>();
+/** The CommonJS modules among them. A watcher, such as Mocha's, reloads one by removing it from `require.cache`. */
+const commonJs = new Map<string, NodeJS.Module>();
 
 /**
  * Imports an ES or CommonJS module by URL, path or package name, on any thread. If a TypeScript file is
@@ -26,7 +28,7 @@ export function importModule(module: string): Promise<Module> {
   const isPath = isAbsolute(module) || /^(?:\.\.?|[a-z]:)[\\/]/i.test(module);
   const url = isPath ? moduleUrlOf(module) : module;
   const known = imported.get(url);
-  if (known !== undefined) return known;
+  if (known !== undefined && !isEvicted(url)) return known;
   const importing = importOrRequire(url).catch((error: unknown) => {
     if (isSynodError(error)) throw error;
     const counterpart = counterpartOf(url);
@@ -38,13 +40,19 @@ export function importModule(module: string): Promise<Module> {
   return importing;
 }
 
+function isEvicted(url: string): boolean {
+  const loaded = commonJs.get(url);
+  return loaded !== undefined && require.cache[loaded.filename] !== loaded;
+}
+
 /**
  * Falls back to `require`, because source loaders such as tsx may hook a worker thread's `require` but not
  * its `import`.
  */
 async function importOrRequire(url: string): Promise<Module> {
+  if (isEvicted(url)) return withCommonJsExports(url, { default: require(commonJs.get(url)!.filename) });
   try {
-    return withCommonJsExports(await import(url));
+    return withCommonJsExports(url, await import(url));
   } catch (error) {
     const hasLoader = ['.ts', extname(url)].some((extension) => extension in require.extensions);
     if (!(hasLoader && isError(error) && 'code' in error && error.code === 'ERR_UNKNOWN_FILE_EXTENSION'))
@@ -54,10 +62,12 @@ async function importOrRequire(url: string): Promise<Module> {
 }
 
 /** Adds the exports of a CommonJS module that Node.js did not find when it scanned the source for names. */
-function withCommonJsExports(namespace: Module): Module {
+function withCommonJsExports(url: string, namespace: Module): Module {
   const exports = namespace.default;
-  if (!isObject(exports) || !Object.values(require.cache).some((loaded) => loaded?.exports === exports))
-    return namespace;
+  if (!isObject(exports)) return namespace;
+  const loaded = Object.values(require.cache).findLast((module) => module?.exports === exports);
+  if (loaded === undefined) return namespace;
+  commonJs.set(url, loaded);
   // Node.js repeats the default export under this name.
   const { 'module.exports': _, ...found } = namespace;
   // The names that were found stay first, because stored locations of actor logic depend on their order.

@@ -1,4 +1,5 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
@@ -32,6 +33,17 @@ describe('importModule', () => {
     expect(code).to.equal('SYNOD_MODULE_FAILED');
     return message;
   }
+
+  it('reloads a CommonJS module that a watcher has removed from the cache', async () => {
+    const path = write({ 'watched.cjs': 'exports.order = 1;' });
+    for (const order of [1, 2, 3]) {
+      const module = await importModule(path);
+      expect(module).to.have.property('order', order);
+      write({ 'watched.cjs': `exports.order = ${order + 1};` });
+      expect(await importModule(path)).to.equal(module);
+      delete createRequire(path).cache[realpathSync(path)];
+    }
+  });
 
   for (const name of ['a b', 'a#b', '100%', 'a%20b', 'zürich'])
     it(`loads a module in the folder '${name}' by URL, absolute path and relative path`, async () => {

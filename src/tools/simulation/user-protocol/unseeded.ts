@@ -6,28 +6,49 @@ export class UnseededWatch implements Disposable {
   /** Describes the first call and its remedy. Undefined if there was none. */
   found: string | undefined;
   readonly #remedy: (substitute: string) => string;
-  readonly #originals = { random: Math.random, date: Date, now: performance.now };
+  readonly #restorers: (() => void)[] = [];
 
   constructor(
     remedy = (substitute: string): string => `Use the \`${substitute}\` that the program receives`,
   ) {
     this.#remedy = remedy;
-    const { random, date, now } = this.#originals;
-    Math.random = this.#watched('Math.random', 'random', random);
-    globalThis.Date = virtualDate(date, this.#watched('Date', 'timeMs', date.now));
-    performance.now = this.#watched('performance.now', 'clock', now.bind(performance));
+    const date = virtualDate(Date, this.#watched('Date', 'timeMs', Date.now));
+    this.#replace(globalThis, 'Date', date);
+    this.#replace(Date.prototype, 'constructor', date);
+    this.#watch(Math, 'random', 'Math.random', 'random');
+    this.#watch(performance, 'now', 'performance.now', 'clock');
+    this.#watch(process.hrtime, 'bigint', 'process.hrtime', 'clock');
+    this.#watch(process, 'hrtime', 'process.hrtime', 'clock');
+    // Not every runtime has Temporal.
+    const now: object = globalThis.Temporal?.Now ?? {};
+    for (const name of Object.getOwnPropertyNames(now)) this.#watch(now, name, 'Temporal.Now', 'timeMs');
   }
 
   [Symbol.dispose](): void {
-    ({ random: Math.random, date: globalThis.Date, now: performance.now } = this.#originals);
+    for (const restore of this.#restorers) restore();
   }
 
-  #watched(name: string, substitute: string, original: () => number): () => number {
-    return () => {
+  #watch(owner: object, key: string, name: string, substitute: string): void {
+    const original = Reflect.get(owner, key) as (...args: unknown[]) => unknown;
+    this.#replace(owner, key, Object.assign(this.#watched(name, substitute, original.bind(owner)), original));
+  }
+
+  #replace(owner: object, key: string, value: unknown): void {
+    const original: unknown = Reflect.get(owner, key);
+    this.#restorers.push(() => Reflect.set(owner, key, original));
+    Reflect.set(owner, key, value);
+  }
+
+  #watched<Result>(
+    name: string,
+    substitute: string,
+    original: (...args: unknown[]) => Result,
+  ): (...args: unknown[]) => Result {
+    return (...args) => {
       const location = this.found === undefined ? userLocationOf(new Error()) : undefined;
       if (location !== undefined)
         this.found = `${location}: ${name} is not deterministic. ${this.#remedy(substitute)}`;
-      return original();
+      return original(...args);
     };
   }
 }

@@ -63,9 +63,16 @@ describe('the simulation of an application', () => {
     expect(counts.accepted).to.be.above(5);
   });
 
+  it('passes one that looks at the class of a date', async () => {
+    const { counts } = await simulate(() => new Date(0).constructor === Date);
+    expect(counts.accepted).to.be.above(0);
+  });
+
   let outside = 0;
   const unrepeatable: Record<string, readonly [Apply, string]> = {
     'the time': [(_, state) => state.put('day', Math.floor(Date.now() / 1e8)), 'Date is not deterministic'],
+    'the day': [() => String(Temporal.Now.plainDateISO()), 'Temporal.Now is not deterministic'],
+    'the uptime': [() => process.hrtime.bigint() < 0n, 'process.hrtime is not deterministic'],
     'a rare chance': [() => Math.random() < 1e-9, 'Math.random is not deterministic'],
     'a variable of its module': [() => ++outside, 'had another result'],
     'a random id': [(_, state) => state.put(randomUUID(), 1), 'differed in a call of state.put'],
