@@ -49,7 +49,10 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   raft: ['machines/raft/program'],
   paxos: ['machines/paxos/program'],
   // A running node loads this, and would miss its heartbeats if the other tools came with it.
-  probe: ['raft', 'paxos', 'transactions', 'eventual'].map((folder) => `src/protocols/${folder}/sampler`),
+  probe: [
+    ...['raft', 'paxos', 'transactions', 'eventual'].map((folder) => `src/protocols/${folder}/sampler`),
+    'src/tools/inspector/samples/data-probe',
+  ],
   kv: ['src/applications/key-value-store/application'],
 };
 

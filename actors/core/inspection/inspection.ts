@@ -72,21 +72,25 @@ export function endOf(node: string): InspectionEvent {
  */
 export const SHOWN: unique symbol = Symbol.for('synod/shown');
 
+/** The key of the method with which a store lists its data for inspection. It is registered globally, like {@link SHOWN}. */
+export const LISTED: unique symbol = Symbol.for('synod/entries');
+
+export interface Listed {
+  /** Yields the entries in the order of their keys' UTF-8 bytes, from a key on. */
+  [LISTED](from: string): Iterable<readonly [key: string, value: unknown]>;
+}
+
 /** Arrays, maps and sets with more items are shown only by their size. */
-const ITEMS_MAX = 32;
+export const ITEMS_MAX = 32;
 /** Longer binaries are shown only by their size. */
 const UNPACKED_BYTES_MAX = 1024;
 
 /** Returns an object with up to {@link ITEMS_MAX} entries, plus a marker if there are more. */
 export function firstEntries(entries: Iterable<readonly [string, unknown]>): Record<string, unknown> {
-  const first: Record<string, unknown> = {};
-  let count = 0;
-  for (const [key, value] of entries) {
-    if (count === ITEMS_MAX) return { ...first, '…': 'and more' };
-    first[key] = value;
-    count += 1;
-  }
-  return first;
+  const first = Iterator.from(entries)
+    .take(ITEMS_MAX + 1)
+    .toArray();
+  return Object.fromEntries(first.length > ITEMS_MAX ? first.with(ITEMS_MAX, ['…', 'and more']) : first);
 }
 
 /** The level of detail of an inspected value. */

@@ -13,7 +13,7 @@ import {
 } from '../../support/options.ts';
 import { type Address, roleOf } from '../address.ts';
 import type { Chart } from './chart.ts';
-import { type DetailLevel, inspectable, SHOWN } from './inspection.ts';
+import { type DetailLevel, ITEMS_MAX, inspectable, SHOWN } from './inspection.ts';
 import type { NodeTally, NodeTraffic } from './tally.ts';
 
 /** A read-only view of an actor for inspection. */
@@ -35,6 +35,11 @@ export interface ActorSelection extends DetailLevel {
   readonly actorsMax?: number;
   /** The property path of the part of the context to copy. Defaults to the whole context. */
   readonly path?: readonly string[];
+  /**
+   * If that part is an array, a set or a map, copies 32 of its items as `{ size, from, items: [[key, item], ...] }`. They
+   * begin at this index, or are the last ones if there are fewer.
+   */
+  readonly itemsFrom?: number;
 }
 
 /** The response type of each query that a running node supports. */
@@ -75,6 +80,7 @@ export const ACTOR_SELECTION_RULES: Rules<ActorSelection> = {
   path: listOf('strings', anyText.accepts),
   depth: whole(0, DEPTH_MAX),
   tails: flag,
+  itemsFrom: whole(0),
 };
 export const ACTOR_SELECTION = optionsOf(ACTOR_SELECTION_RULES);
 
@@ -87,7 +93,7 @@ export interface ActorState {
 /** Returns views of the selected actors, in their original order. */
 export function viewsOf(
   actors: Iterable<ActorState>,
-  { address: only, roles, actorsMax = ACTORS_MAX, path = [], ...closeness }: ActorSelection = {},
+  { address: only, roles, actorsMax = ACTORS_MAX, path = [], itemsFrom, ...closeness }: ActorSelection = {},
 ): ActorView[] {
   const views: ActorView[] = [];
   for (const actor of actors) {
@@ -99,17 +105,31 @@ export function viewsOf(
     const { snapshot } = actor;
     if (snapshot === undefined) continue;
     const context =
-      closeness.depth === 0 ? undefined : inspectable(partOf(snapshot.context, path), closeness);
+      closeness.depth === 0 ? undefined : copyOf(partOf(snapshot.context, path), closeness, itemsFrom);
     views.push({ address, value: snapshot.value, context });
   }
   return views;
 }
 
-function partOf(root: unknown, path: readonly string[]): unknown {
+function copyOf(part: unknown, detail: DetailLevel, itemsFrom: number | undefined): unknown {
+  const isList = Array.isArray(part) || types.isSet(part) || types.isMap(part);
+  if (itemsFrom === undefined || !isList) return inspectable(part, detail);
+  const size = Array.isArray(part) ? part.length : part.size;
+  const from = Math.max(0, Math.min(itemsFrom, size - ITEMS_MAX));
+  const items = Iterator.from<readonly [unknown, unknown]>(part.entries())
+    .drop(from)
+    .take(ITEMS_MAX)
+    .map(([key, item], index) => [String(types.isMap(part) ? key : from + index), inspectable(item, detail)]);
+  return { size, from, items: [...items] };
+}
+
+/** Returns the value at a path of properties, keys of maps, and indexes of sets. */
+export function partOf(root: unknown, path: readonly string[]): unknown {
   let part = root;
   for (const name of path) {
     if (typeof part === 'object' && part !== null && SHOWN in part) part = part[SHOWN];
     if (types.isMap(part)) part = [...part].find(([key]) => String(key) === name)?.[1];
+    else if (types.isSet(part)) part = [...part][Number(name)];
     else if (typeof part === 'object' && part !== null && Object.hasOwn(part, name))
       part = (part as Readonly<Record<string, unknown>>)[name];
     else return undefined;

@@ -1,4 +1,4 @@
-import { firstEntries, SHOWN } from '../../../actors/core/inspection/inspection.ts';
+import { firstEntries, LISTED, SHOWN } from '../../../actors/core/inspection/inspection.ts';
 import { isPlainKeyText } from '../../../actors/encoding/key-bytes.ts';
 import { Span } from '../../../actors/encoding/span.ts';
 import { hashOf } from '../../../actors/storage/cache/record-index.ts';
@@ -128,6 +128,10 @@ export class VersionStore {
 
   get [SHOWN](): unknown {
     return firstEntries(this.shown(''));
+  }
+
+  [LISTED](from: string): Iterable<readonly [string, unknown]> {
+    return this.shown(from);
   }
 
   /** Digests of the visible values, and of all versions. */

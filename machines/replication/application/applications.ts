@@ -1,4 +1,4 @@
-import { SHOWN } from '../../../actors/core/inspection/inspection.ts';
+import { LISTED, SHOWN } from '../../../actors/core/inspection/inspection.ts';
 import { unpack } from '../../../actors/encoding/codec.ts';
 import { detachBinaries } from '../../../actors/encoding/plain-data.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
@@ -94,6 +94,16 @@ export class Applications {
 
   get [SHOWN](): unknown {
     return Object.fromEntries(Array.from(this.#running, ([name, { store }]) => [name, store]));
+  }
+
+  /** Each key begins with the name of its application and a space, which sorts before every character of a name. */
+  *[LISTED](from: string): Iterable<readonly [string, unknown]> {
+    const [first = ''] = from.split(' ', 1);
+    for (const name of [...this.#running.keys()].filter((other) => other >= first).sort()) {
+      const start = name === first ? from.slice(name.length + 1) : '';
+      for (const [key, value] of this.#running.get(name)!.store.scan('', start))
+        yield [`${name} ${key}`, value];
+    }
   }
 
   /** The number of operations that each application has applied. */

@@ -1,4 +1,4 @@
-import { firstEntries, SHOWN } from '../../../actors/core/inspection/inspection.ts';
+import { firstEntries, LISTED, SHOWN } from '../../../actors/core/inspection/inspection.ts';
 import { pack } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { PRIVATE_STATE } from '../../../actors/support/private-state.ts';
@@ -51,6 +51,10 @@ export class VersionedStore {
 
   get [SHOWN](): unknown {
     return firstEntries(shownValues(this.entries()));
+  }
+
+  [LISTED](from: string): Iterable<readonly [string, unknown]> {
+    return shownValues(this.entries(from));
   }
 
   /** True if the store has never been flushed, or has been lost. */

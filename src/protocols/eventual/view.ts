@@ -1,4 +1,4 @@
-import type { ProtocolView } from '../../tools/inspector/protocol-views.ts';
+import { type ProtocolView, rolesOf } from '../../tools/inspector/protocol-views.ts';
 
 export const view: ProtocolView = {
   title: 'Eventually consistent store',
@@ -11,5 +11,14 @@ export const view: ProtocolView = {
     ...['members', 'membersNoted', 'attach', 'attached', 'status', 'eventualStatus'],
   ],
   facts: [],
-  contents: [{ title: 'Data', role: 'replica', path: ['state', 'versions'] }],
+  data: { role: 'replica', path: ['state', 'versions'] },
+  invariantRoles: rolesOf({
+    replica: [
+      'acknowledged writes are durable',
+      'causal order is transitive',
+      'dots are unique',
+      'kept versions are concurrent',
+      'held versions are stored',
+    ],
+  }),
 };

@@ -1,4 +1,4 @@
-import type { ProtocolView } from '../../tools/inspector/protocol-views.ts';
+import { type ProtocolView, rolesOf } from '../../tools/inspector/protocol-views.ts';
 import { TRANSACTION_DATA, TRANSACTION_ROLES, TRANSACTION_ROUTINE } from '../transactions/view.ts';
 
 export const view: ProtocolView = {
@@ -11,5 +11,11 @@ export const view: ProtocolView = {
   tones: { preempted: 'calm', preVote: 'busy', scouting: 'busy', active: 'lead' },
   routine: ['heartbeat', 'heartbeatReply', 'collect', ...TRANSACTION_ROUTINE],
   facts: [{ label: 'ballot', path: ['highestSeen', 'round'] }],
-  contents: [TRANSACTION_DATA],
+  data: TRANSACTION_DATA,
+  invariantRoles: rolesOf({
+    leader: ['a commit has all votes', 'votes are chosen'],
+    follower: ['agreement on the decision', 'ready keys are locked', 'votes were cast'],
+    acceptor: ['promises are monotonic', 'one value per ballot', 'one vote per slot'],
+  }),
+  initialWord: { state: 'preempted', word: 'passive' },
 };

@@ -34,6 +34,7 @@ function sampleRaft(contents: NodeContents): RaftSample {
     term,
     votedFor,
     commitIndex,
+    ...(server === undefined && { isFromDisk: true as const }),
     base,
     entries,
     replies: server ? votesOf(server.value, server.context) : [],

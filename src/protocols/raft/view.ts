@@ -1,4 +1,4 @@
-import type { ProtocolView } from '../../tools/inspector/protocol-views.ts';
+import { type ProtocolView, rolesOf } from '../../tools/inspector/protocol-views.ts';
 import { LOG_ROUTINE, REPLICATED_DATA } from '../replicated-log/view.ts';
 
 export const view: ProtocolView = {
@@ -14,5 +14,26 @@ export const view: ProtocolView = {
     { label: 'term', path: ['term'] },
     { label: 'committed', path: ['log', 'commitIndex'] },
   ],
-  contents: [REPLICATED_DATA],
+  data: REPLICATED_DATA,
+  invariantRoles: rolesOf({
+    server: [
+      'agreement',
+      'terms are monotonic',
+      'election safety',
+      'leader completeness',
+      'log matching',
+      'state machine safety',
+      'commit indexes are justified',
+      'committed entries are retained',
+      'replies are durable',
+      'replies answer requests',
+      'confirmed reads are current',
+      'leases are respected',
+      'the latest configuration applies',
+      'one change at a time',
+      'member ids are unique',
+      'removed servers do not disturb',
+    ],
+    replica: ['states follow the log'],
+  }),
 };

@@ -1,7 +1,6 @@
 import type { ContentView } from '../../tools/inspector/protocol-views.ts';
 
 export const REPLICATED_DATA: ContentView = {
-  title: 'Data',
   role: 'replica',
   path: ['state', 'data'],
 };

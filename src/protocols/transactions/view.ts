@@ -1,7 +1,6 @@
 import type { ContentView } from '../../tools/inspector/protocol-views.ts';
 
 export const TRANSACTION_DATA: ContentView = {
-  title: 'Data',
   role: 'participant',
   path: ['state', 'store'],
 };

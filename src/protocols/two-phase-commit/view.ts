@@ -1,4 +1,4 @@
-import type { ProtocolView } from '../../tools/inspector/protocol-views.ts';
+import { type ProtocolView, rolesOf } from '../../tools/inspector/protocol-views.ts';
 import { TRANSACTION_DATA, TRANSACTION_ROLES, TRANSACTION_ROUTINE } from '../transactions/view.ts';
 
 export const view: ProtocolView = {
@@ -12,5 +12,9 @@ export const view: ProtocolView = {
   tones: {},
   routine: TRANSACTION_ROUTINE,
   facts: [],
-  contents: [TRANSACTION_DATA],
+  data: TRANSACTION_DATA,
+  invariantRoles: rolesOf({
+    leader: ['a commit has all votes', 'responses follow decisions'],
+    follower: ['agreement on the decision', 'ready keys are locked'],
+  }),
 };

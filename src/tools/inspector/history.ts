@@ -9,6 +9,8 @@ const RECORDS_MAX = 100_000;
  * by a summary that produces the same system state.
  */
 export class History {
+  /** The number of calls of {@link cut} so far. */
+  cuts = 0;
   readonly #recordsMax: number;
   /** The state of the system before the first retained record. */
   #situation = new Situation();
@@ -65,6 +67,7 @@ export class History {
     const length = Math.max(0, end - this.#first);
     this.#records.length = length;
     this.#marks.length = length;
+    this.cuts += 1;
     this.#notify();
   }
 

@@ -26,6 +26,8 @@ export interface NarrationEvent {
 export type HistoryRecord = (ExperimentRecord | At<OrderEvent | NarrationEvent>) & {
   /** Marks the state of a watchdog, which a crash of its node does not end. */
   readonly outlivesNode?: true;
+  /** Marks a record that describes how a live system was when tracing began, and so is no event. */
+  readonly isEarlier?: true;
 };
 
 /** What the server offers. The page reads this before it decides whether to subscribe to the events. */
@@ -37,6 +39,8 @@ export interface Features {
   readonly isMounted?: true;
   /** The page that "Open in Stately" opens. Without it, there is no such button. */
   readonly statelyUrl?: string | undefined;
+  /** In a lesson, the relative URL of the inspected system. */
+  readonly homeUrl?: string;
   /** Each has a relative URL. */
   readonly lessons?: readonly { readonly title: string; readonly url: string }[];
 }
@@ -66,6 +70,7 @@ export interface Introduction {
     readonly invariant: string;
     readonly message: string;
     readonly node?: string;
+    readonly role?: string;
     readonly occurredMs?: number;
   };
 }
@@ -89,19 +94,49 @@ export type ServerEvent =
       readonly from: number;
       readonly records: readonly HistoryRecord[];
       readonly summary?: readonly HistoryRecord[];
+      /** For each record, the number of the simulation's step. A moment within a step does not exist. */
+      readonly steps: readonly number[];
+      /** How often the history has been rewound. */
+      readonly cuts: number;
+      /** Whether the server has no further records yet. */
+      readonly isLast: boolean;
     }
   | { readonly event: 'clock'; readonly clock: ClockStatus };
 
-/** A command that the page sends to the server. */
-export type PageOrder =
+/** Changes both directions of a link. */
+export interface LinkOrder {
+  readonly a: string;
+  readonly b: string;
+  readonly connected?: boolean;
+  readonly lossProbability?: number;
+}
+
+/** The output of a command. */
+export interface Answer {
+  readonly text: string;
+  readonly failed: boolean;
+}
+
+/** The server's response to an order. */
+export interface OrderReply {
+  readonly hint?: string;
+  /** Set if the order has left the run as it was, so that the history does not have its outcome. */
+  readonly answer?: Answer;
+  /** How often the history has been rewound, including for this order. */
+  readonly cuts: number;
+}
+
+/** A command that the page sends to the server. With `at`, a simulation first goes back to just after that record. */
+export type PageOrder = OrderKind & { readonly at?: number };
+
+type OrderKind =
   | { readonly do: 'crash' | 'fail' | 'restart'; readonly node: string }
-  | { readonly do: 'connect' | 'disconnect'; readonly a: string; readonly b: string }
-  | { readonly do: 'degrade'; readonly a: string; readonly b: string; readonly lossProbability: number }
+  | { readonly do: 'links'; readonly links: readonly LinkOrder[]; readonly name: string }
   /**
    * Simulation only: delivers an in-flight frame next, or drops it. `name` labels the frame in the history.
    */
   | { readonly do: 'deliver' | 'lose'; readonly frame: string; readonly name: string }
-  | { readonly do: 'prompt'; readonly line: string }
+  | { readonly do: 'prompt'; readonly line: string; readonly tab?: string }
   | { readonly do: 'play'; readonly speed: number }
   | { readonly do: 'step' }
   /** Runs until a command of the script has ended, or until the script reaches its next comment. */
@@ -114,6 +149,11 @@ export type PageOrder =
 /** A request for actor snapshots. `at` is a record number, and defaults to the present. */
 export interface LookRequest extends ActorSelection {
   readonly at?: number;
+}
+
+/** A request for the rows of the Data panel from `offset` on. */
+export interface DataRequest extends Pick<LookRequest, 'at'> {
+  readonly offset: number;
 }
 
 /** The selected actors of each running node. */

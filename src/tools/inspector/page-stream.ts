@@ -19,6 +19,7 @@ export class PageStream {
   readonly #stop: () => void;
   /** The number of the next record to send, or undefined if nothing has been sent. */
   #next: number | undefined;
+  #cuts = 0;
   #clock = '';
   #sentMs = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -68,12 +69,26 @@ export class PageStream {
   #sendUpdates(): void {
     this.#sentMs = performance.now();
     const { history, clock } = this.#session;
-    while (this.#hasRoom && (this.#next === undefined || this.#next < history.end)) {
+    while (
+      this.#hasRoom &&
+      (this.#next === undefined || this.#next < history.end || this.#cuts !== history.cuts)
+    ) {
       const isBehind = this.#next === undefined || this.#next < history.first;
       const from: number = isBehind ? history.first : this.#next!;
       const records = history.from(from, RECORDS_PER_EVENT);
       this.#next = from + records.length;
-      this.#send({ event: 'records', from, records, ...(isBehind && { summary: history.summary }) });
+      this.#cuts = history.cuts;
+      const steps = records.map((_, index) => history.markOf(from + index)!);
+      const isLast = this.#next === history.end;
+      this.#send({
+        event: 'records',
+        from,
+        records,
+        steps,
+        cuts: history.cuts,
+        isLast,
+        ...(isBehind && { summary: history.summary }),
+      });
     }
     const status = JSON.stringify(clock);
     if (!this.#hasRoom || status === this.#clock) return;

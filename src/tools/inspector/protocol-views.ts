@@ -30,14 +30,17 @@ export interface ProtocolView {
   /** The values shown next to the name of a node, as paths into the context of its role. */
   readonly facts: readonly { readonly label: string; readonly path: readonly string[] }[];
   /** The replicated data to compare across nodes. */
-  readonly contents: readonly ContentView[];
+  readonly data?: ContentView;
+  /** The invariants that the step of one node violates, each with the role whose rule it concerns. */
+  readonly invariantRoles?: Readonly<Record<string, string>>;
+  /** A state that is called by another word until the actor has first left it. */
+  readonly initialWord?: { readonly state: string; readonly word: string };
 }
 
 /** Data that can be compared across nodes. */
 export interface ContentView {
-  readonly title: string;
   readonly role: string;
-  /** The path to the data in the context of the role. */
+  /** The path in the context of the role to a store that lists its entries. */
   readonly path: readonly string[];
 }
 
@@ -47,7 +50,14 @@ export interface ContentView {
  */
 export type Tone = 'calm' | 'busy' | 'lead' | 'bad';
 
+/** Turns the invariants of each role into {@link ProtocolView.invariantRoles}. */
+export function rolesOf(invariants: Readonly<Record<string, readonly string[]>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(invariants).flatMap(([role, names]) => names.map((name) => [name, role])),
+  );
+}
+
 /** Returns a generic view of a program's roles. */
 export function programViewOf(name: string, roles: readonly string[]): ProtocolView {
-  return { title: name, roles, tones: {}, routine: [], facts: [], contents: [] };
+  return { title: name, roles, tones: {}, routine: [], facts: [] };
 }

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -20,8 +21,9 @@ import { END_HEADER } from './api/end-marker.ts';
 import { ReadOnlyError, readOnlyInspector } from './api/errors.ts';
 import { type ApiRoutes, apiErrorReply } from './api/routes.ts';
 import { HEADERS, jsonReply, sendReply, signalOf } from './http.ts';
+import { LessonSessions } from './lesson-sessions.ts';
 import { type Lesson, readLessons } from './lessons.ts';
-import type { Features, LookRequest } from './messages.ts';
+import type { DataRequest, Features, LookRequest, OrderReply } from './messages.ts';
 import { checkOrder } from './orders.ts';
 import { pageFile } from './page-files.ts';
 import { PageStream } from './page-stream.ts';
@@ -73,8 +75,7 @@ export class InspectorServer implements AsyncDisposable {
   readonly #api: ApiRoutes | undefined;
   readonly #statelyUrl: string | undefined;
   readonly #lessons: readonly Lesson[];
-  /** A lesson gets its simulation when a page first opens it. */
-  readonly #lessonSessions = new Map<Lesson, Promise<Session>>();
+  readonly #lessonSessions = new LessonSessions((session) => this.#isShown(session));
   readonly #pages = new Map<PageStream, Session>();
   #origin = '';
 
@@ -129,8 +130,7 @@ export class InspectorServer implements AsyncDisposable {
     this.#server.closeAllConnections();
     await new Promise((resolve) => this.#server.close(resolve));
     await this.#session[Symbol.asyncDispose]();
-    for (const opened of await Promise.allSettled(this.#lessonSessions.values()))
-      if (opened.status === 'fulfilled') await opened.value[Symbol.asyncDispose]();
+    await this.#lessonSessions[Symbol.asyncDispose]();
   }
 
   /** Calls {@link close}, for `await using`. */
@@ -159,13 +159,15 @@ export class InspectorServer implements AsyncDisposable {
     }
     const lesson = this.#lessons.find((one) => path.startsWith(pathOf(one)));
     if (lesson === undefined) return this.#servePage(this.#session, path, request, response);
-    if (!this.#lessonSessions.has(lesson)) this.#lessonSessions.set(lesson, lesson.open());
-    return this.#servePage(
-      await this.#lessonSessions.get(lesson)!,
-      path.slice(pathOf(lesson).length),
-      request,
-      response,
-    );
+    const [, id, rest] = /^([\da-f]{8})\/(.*)$/s.exec(path.slice(pathOf(lesson).length)) ?? [];
+    if (id !== undefined)
+      return this.#servePage(await this.#lessonSessions.sessionOf(lesson, id), rest!, request, response);
+    const location = `/${this.#access.token}/${pathOf(lesson)}${randomBytes(4).toString('hex')}/`;
+    response.writeHead(303, { ...HEADERS, location }).end();
+  }
+
+  #isShown(session: Session): boolean {
+    return [...this.#pages.values()].includes(session);
   }
 
   async #servePage(
@@ -177,11 +179,12 @@ export class InspectorServer implements AsyncDisposable {
     const { method } = request;
     if (method === 'GET' && path === 'events') return this.#stream(session, response);
     if (method === 'GET' && path === 'features') {
-      const root = session === this.#session ? '' : '../../';
+      const root = session === this.#session ? '' : '../../../';
       const features: Features = {
         hasConsole: this.#api !== undefined,
         isReadOnly: this.#isReadOnly,
         statelyUrl: this.#statelyUrl,
+        ...(root !== '' && { homeUrl: root }),
         lessons: this.#lessons.map((lesson) => ({ title: lesson.title, url: root + pathOf(lesson) })),
       };
       return sendReply(response, jsonReply(features));
@@ -190,7 +193,12 @@ export class InspectorServer implements AsyncDisposable {
       if (this.#isReadOnly) throw readOnlyInspector();
       const order = await bodyOf(request);
       checkOrder(order);
-      return sendReply(response, jsonReply({ hint: await session.order(order) }));
+      const result = await session.order(order);
+      const reply: OrderReply = {
+        ...(typeof result === 'string' ? { hint: result } : result && { answer: result }),
+        cuts: session.history.cuts,
+      };
+      return sendReply(response, jsonReply(reply));
     }
     if (method === 'POST' && path === 'look') {
       const signal = signalOf(response);
@@ -200,6 +208,12 @@ export class InspectorServer implements AsyncDisposable {
     if (method === 'POST' && path === 'sample') {
       const signal = signalOf(response);
       return sendReply(response, jsonReply(await session.sample((await lookOf(request)).at, signal)));
+    }
+    if (method === 'POST' && path === 'data') {
+      const signal = signalOf(response);
+      const body = await bodyOf(request);
+      checkOptions(DATA, body);
+      return sendReply(response, jsonReply((await session.compare(body as DataRequest, signal)) ?? null));
     }
     const file = method === 'GET' ? await pageFile(path) : undefined;
     if (file === undefined) return sendError(response, 404, 'the inspector has no such page');
@@ -212,7 +226,7 @@ export class InspectorServer implements AsyncDisposable {
     session.watched(true);
     response.on('close', () => {
       this.#pages.delete(page);
-      session.watched([...this.#pages.values()].includes(session));
+      session.watched(this.#isShown(session));
     });
     await page.begin();
   }
@@ -236,6 +250,7 @@ function pathOf({ name }: Lesson): string {
   return `lessons/${name}/`;
 }
 
+const DATA = required(optionsOf<DataRequest>({ at: whole(0), offset: required(whole(0)) }));
 const LOOK = required(optionsOf<LookRequest>({ at: whole(0), ...ACTOR_SELECTION_RULES }));
 
 async function lookOf(request: IncomingMessage): Promise<LookRequest> {

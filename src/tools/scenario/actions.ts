@@ -19,6 +19,10 @@ export interface Action {
   readonly scripts: readonly ProtocolKind[];
   /** Set if `synod connect` cannot do this. Says what to do instead, or why not. */
   readonly remotely?: string;
+  /** Set if the action works on the cluster itself, so that it needs no session, and no majority to open one. */
+  readonly needsNoClient?: true;
+  /** Set if the action changes no data, and injects no fault. */
+  readonly isReading?: true;
 }
 
 export interface Subject {
@@ -49,6 +53,8 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'status',
+        needsNoClient: true,
+        isReading: true,
         meaning: 'show the state, the roles and the progress of each node',
         prompts: ALL,
         scripts: [],
@@ -75,16 +81,24 @@ export const SUBJECTS: readonly Subject[] = [
         prompts: BUILT_IN,
         scripts: BUILT_IN,
       },
-      { name: 'get', meaning: 'read the value of a key', prompts: BUILT_IN, scripts: BUILT_IN },
+      {
+        name: 'get',
+        isReading: true,
+        meaning: 'read the value of a key',
+        prompts: BUILT_IN,
+        scripts: BUILT_IN,
+      },
       { name: 'del', aliases: ['delete'], meaning: 'delete a key', prompts: BUILT_IN, scripts: BUILT_IN },
       {
         name: 'scan',
+        isReading: true,
         meaning: 'list the keys that start with a prefix, with their values',
         prompts: BUILT_IN,
         scripts: [],
       },
       {
         name: 'printStore',
+        isReading: true,
         aliases: ['print'],
         meaning: 'list the keys and values that one node has',
         prompts: BUILT_IN,
@@ -102,7 +116,13 @@ export const SUBJECTS: readonly Subject[] = [
         prompts: LOGS,
         scripts: LOGS,
       },
-      { name: 'query', meaning: 'run a query, and print its answer', prompts: LOGS, scripts: LOGS },
+      {
+        name: 'query',
+        isReading: true,
+        meaning: 'run a query, and print its answer',
+        prompts: LOGS,
+        scripts: LOGS,
+      },
     ],
   },
   {
@@ -118,6 +138,7 @@ export const SUBJECTS: readonly Subject[] = [
       { name: 'unlock', meaning: 'release a lock', prompts: LOGS, scripts: LOGS },
       {
         name: 'locks',
+        isReading: true,
         meaning: 'list the locks that are held, with their holders',
         prompts: LOGS,
         scripts: LOGS,
@@ -163,6 +184,8 @@ export const SUBJECTS: readonly Subject[] = [
       { name: 'abort', meaning: 'discard the transaction', prompts: COMMITS, scripts: COMMITS },
       {
         name: 'journal',
+        needsNoClient: true,
+        isReading: true,
         aliases: ['printJournal'],
         meaning: 'print what a node has stored about unfinished transactions',
         prompts: COMMITS,
@@ -176,6 +199,7 @@ export const SUBJECTS: readonly Subject[] = [
     actions: [
       {
         name: 'crash',
+        needsNoClient: true,
         aliases: ['kill', 'crashServer', 'killServer'],
         meaning: 'crash a node immediately',
         prompts: ALL,
@@ -184,6 +208,7 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'restart',
+        needsNoClient: true,
         aliases: ['restartServer'],
         meaning: 'start a crashed node again, from its disk',
         prompts: ALL,
@@ -192,6 +217,7 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'fail',
+        needsNoClient: true,
         meaning: "end a node's thread as a bug would; its watchdog restarts it",
         prompts: ALL,
         scripts: [],
@@ -199,6 +225,7 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'disconnect',
+        needsNoClient: true,
         aliases: ['break', 'breakConnection'],
         meaning: 'cut a link',
         prompts: ALL,
@@ -207,6 +234,7 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'connect',
+        needsNoClient: true,
         aliases: ['create', 'createConnection', 'restoreConnection'],
         meaning: 'restore a link',
         prompts: ALL,
@@ -217,6 +245,7 @@ export const SUBJECTS: readonly Subject[] = [
       { name: 'pass', meaning: 'let the messages in one direction pass again', prompts: [], scripts: ALL },
       {
         name: 'crashBefore',
+        needsNoClient: true,
         meaning: 'crash a node just before it next sends a message',
         prompts: ALL,
         scripts: ALL,
@@ -224,6 +253,7 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'crashAfter',
+        needsNoClient: true,
         meaning: 'crash a node just after it next sends a message to one node',
         prompts: ALL,
         scripts: ALL,
@@ -231,6 +261,7 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'timeBombLeader',
+        needsNoClient: true,
         meaning: 'crash the leader once it has sent some more messages',
         prompts: LOGS,
         scripts: LOGS,
@@ -244,12 +275,14 @@ export const SUBJECTS: readonly Subject[] = [
     actions: [
       {
         name: 'voteNo',
+        needsNoClient: true,
         meaning: 'make a follower vote no in its next vote',
         prompts: COMMITS,
         scripts: COMMITS,
       },
       {
         name: 'delayVote',
+        needsNoClient: true,
         meaning: "delay a follower's next vote by some milliseconds",
         prompts: COMMITS,
         scripts: COMMITS,
@@ -262,6 +295,7 @@ export const SUBJECTS: readonly Subject[] = [
     actions: [
       {
         name: 'join',
+        needsNoClient: true,
         aliases: ['joinServer'],
         meaning: 'start a new or crashed server, and link it to all running ones',
         prompts: ['eventual'],
@@ -275,15 +309,28 @@ export const SUBJECTS: readonly Subject[] = [
         prompts: ['eventual'],
         scripts: ['eventual'],
       },
-      { name: 'add', meaning: 'add a node', prompts: ['raft', '2pc'], scripts: [] },
-      { name: 'remove', meaning: 'remove a node, up or down', prompts: ['raft'], scripts: [] },
+      { name: 'add', needsNoClient: true, meaning: 'add a node', prompts: ['raft', '2pc'], scripts: [] },
+      {
+        name: 'remove',
+        needsNoClient: true,
+        meaning: 'remove a node, up or down',
+        prompts: ['raft'],
+        scripts: [],
+      },
       {
         name: 'replace',
+        needsNoClient: true,
         meaning: 'replace a node, up or down, with a new one',
         prompts: ['raft'],
         scripts: [],
       },
-      { name: 'transfer', meaning: 'make another node the leader', prompts: ['raft'], scripts: [] },
+      {
+        name: 'transfer',
+        needsNoClient: true,
+        meaning: 'make another node the leader',
+        prompts: ['raft'],
+        scripts: [],
+      },
     ],
   },
   {
@@ -299,6 +346,7 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'log',
+        isReading: true,
         aliases: ['printChatLog'],
         meaning: 'print the messages of the chat room',
         prompts: LOGS,
@@ -325,17 +373,25 @@ export const SUBJECTS: readonly Subject[] = [
       },
       {
         name: 'fetch',
+        isReading: true,
         meaning: 'print the messages that an account has received',
         prompts: LOGS,
         scripts: LOGS,
       },
       {
         name: 'list',
+        isReading: true,
         meaning: 'list the accounts, or those that match a pattern',
         prompts: LOGS,
         scripts: LOGS,
       },
-      { name: 'check', meaning: 'check whether an account exists', prompts: LOGS, scripts: LOGS },
+      {
+        name: 'check',
+        isReading: true,
+        meaning: 'check whether an account exists',
+        prompts: LOGS,
+        scripts: LOGS,
+      },
       {
         name: 'delete',
         meaning: 'delete an account, and the messages that it has received',

@@ -32,40 +32,42 @@ const SENDER = 'shell';
 export interface ClusterCommands {
   readonly protocol: ProtocolKind;
   readonly commands: Commands<ShellScope, ShellOutput>;
-  /** Creates the clients. Call it before the first command runs. */
+  /** Creates the clients. Call it before the first command that needs one. */
   open(): Promise<void>;
 }
 
 export function commandsOf(cluster: AnyCluster, applications: readonly Application[] = []): ClusterCommands {
   if (cluster instanceof Cluster)
-    return withSystem(cluster.protocol, shellCommands(cluster.protocol, applications), () =>
-      replicationSystem(cluster),
+    return withSystem(cluster.protocol, shellCommands(cluster.protocol, applications), { cluster }, () =>
+      replicationClients(cluster),
     );
   if (cluster instanceof ProgramCluster)
-    return withSystem('module', programCommands, async () => ({ cluster }));
+    return withSystem('module', programCommands, { cluster }, async () => ({}));
   if (cluster instanceof EventualCluster)
-    return withSystem('eventual', eventualCommands, async () => ({
-      cluster,
-      client: await cluster.client({ node: cluster.nodes[0]! }),
+    return withSystem('eventual', eventualCommands, { cluster }, async () => ({
+      client: await cluster.client({
+        node: cluster.nodes.find((node) => cluster.isUp(node)) ?? cluster.nodes[0]!,
+      }),
     }));
   const protocol = nameOfChoice(cluster);
-  return withSystem(protocol, transactionCommands(protocol), async () => ({
-    cluster,
+  return withSystem(protocol, transactionCommands(protocol), { cluster }, async () => ({
     client: await cluster.client(),
   }));
 }
 
-export function withSystem<System>(
+/** @param base What the commands have before `open` has added the clients. */
+export function withSystem<Base, Clients>(
   protocol: ProtocolKind,
-  commands: Commands<ShellScope, System & ShellOutput>,
-  open: () => Promise<System>,
+  commands: Commands<ShellScope, NoInfer<Base & Clients> & ShellOutput>,
+  base: Base,
+  open: () => Promise<Clients>,
 ): ClusterCommands {
-  let system: System;
+  let clients: Clients;
   return {
     protocol,
-    commands: runningOn(commands, (output: ShellOutput) => ({ ...system, ...output })),
+    commands: runningOn(commands, (output: ShellOutput) => ({ ...base, ...clients, ...output })),
     async open() {
-      system = await open();
+      clients = await open();
     },
   };
 }
@@ -100,10 +102,9 @@ export function readCommand<Session>(
   }
 }
 
-async function replicationSystem(cluster: Cluster): Promise<ReplicationSystem> {
+async function replicationClients(cluster: Cluster): Promise<Omit<ReplicationSystem, 'cluster'>> {
   const client = await cluster.client();
   return {
-    cluster,
     client,
     store: openKeyValueStore(client),
     locks: new TypedLocks(openLocks(client), SENDER),

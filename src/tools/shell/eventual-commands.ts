@@ -78,8 +78,8 @@ export const eventualCommands: Commands<ShellScope, Session> = {
     },
   }),
   ...promptFaults<Session>('eventual', {
-    describeCrash: (id, { client }) =>
-      `server ${id} is down${client.node === id ? '; it was your server, so move to another one' : ''}`,
+    describeCrash: (id, { client }: Partial<Session>) =>
+      `server ${id} is down${client?.node === id ? '; it was your server, so move to another one' : ''}`,
     describeCut: () => '; other servers may still relay between them',
     settle: ({ cluster }) => cluster.stabilize({ timeoutMs: STABILIZE_MS_MAX }),
   }),
@@ -94,8 +94,10 @@ export const eventualCommands: Commands<ShellScope, Session> = {
     arguments: [],
     details:
       '"unacknowledged" counts the writes that some other server has not confirmed. "tombstones" counts the markers of deleted keys that the server has not removed yet.',
-    async act({ cluster, client, print, isInteractive }) {
-      printStatus({ ...(await statusOf(cluster)), own: client.node }, print, isInteractive);
+    async act(session) {
+      const { cluster, print, isInteractive } = session;
+      const own = (session as Partial<Session>).client?.node;
+      printStatus({ ...(await statusOf(cluster)), own }, print, isInteractive);
     },
   }),
 };

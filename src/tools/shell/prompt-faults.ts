@@ -60,7 +60,7 @@ function describedFaults<Session extends FaultSession>(
     },
 
     async crashAt(moment, id, message) {
-      await effects.settle?.(session);
+      if (!session.isImmediate) await effects.settle?.(session);
       cluster[moment](id, message);
       const when = moment === 'crashBefore' ? 'before' : 'after';
       const cause = protocol === 'module' ? 'request' : 'set';

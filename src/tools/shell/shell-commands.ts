@@ -221,10 +221,10 @@ const commands: Commands<ShellScope, ShellSession> = {
     arguments: [wholeNumber('COUNT', 0, BOMB_MESSAGES_MAX)],
     example: '1',
     details: 'Heartbeats do not count, so make the leader work, as with set. With 0, it crashes immediately.',
-    async act({ cluster, note }, count) {
+    async act({ cluster, note, isImmediate }, count) {
       requireMajority(cluster);
       // The messages of earlier commands must not count.
-      await cluster.settled();
+      if (!isImmediate) await cluster.settled();
       await cluster.crashLeaderAfter(count);
       if (count > 0)
         note(`the leader will crash after ${count} more of its messages; a set makes it send some`);

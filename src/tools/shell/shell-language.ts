@@ -14,6 +14,8 @@ export interface ShellOutput {
   note(line: string): void;
   /** Whether a person reads the output. Results are then in words, and otherwise in a form for programs. */
   readonly isInteractive: boolean;
+  /** Whether a fault belongs to a chosen moment, and so must not wait for the messages of earlier commands. */
+  readonly isImmediate?: boolean;
   /** Maximum number of store entries that one command prints. Unlimited through a pipe. */
   readonly entriesMax: number;
 }

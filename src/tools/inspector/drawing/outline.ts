@@ -64,17 +64,20 @@ export function outlinesOf(
   );
 }
 
-/** Omits the state `starting` in which a role chooses, from its journal, where to begin. No actor is ever seen in it. */
+/** Omits the state `starting` in which a role chooses, from its journal, where to begin. No actor is ever seen in it. It stays if it alone leads to a state. */
 function withoutStart(chart: Chart): Chart {
   const { initial, ...rest } = chart;
   const start = chart.states.find(({ id, key }) => id === initial && key === 'starting');
   const isPassed = start?.transitions.some(
     ({ trigger, guard }) => trigger === 'always' && guard === undefined,
   );
-  const isTarget = within(chart).some(({ transitions }) =>
-    transitions.some(({ target }) => target?.includes(initial ?? '')),
-  );
-  return isPassed && !isTarget && !chart.isHosted
+  const targets = within(chart)
+    .filter((state) => state !== start)
+    .flatMap(({ transitions }) => transitions.flatMap(({ target = [] }) => target));
+  const isUnreached = (state: ChartState): boolean =>
+    state !== start && state.states.length === 0 && !targets.includes(state.id);
+  const isNeeded = targets.includes(initial ?? '') || chart.states.some(isUnreached);
+  return isPassed && !isNeeded && !chart.isHosted
     ? { ...rest, states: chart.states.filter((state) => state !== start) }
     : chart;
 }

@@ -1,5 +1,12 @@
-import type { LookAnswer, LookRequest, PageOrder, ServerEvent } from '../messages.ts';
-import type { ClusterSample } from '../samples/samples.ts';
+import type {
+  DataRequest,
+  LookAnswer,
+  LookRequest,
+  OrderReply,
+  PageOrder,
+  ServerEvent,
+} from '../messages.ts';
+import type { ClusterSample, DataComparison } from '../samples/samples.ts';
 
 /**
  * Subscribes to the server's events and reports changes of the connection status. The browser reconnects
@@ -16,13 +23,13 @@ export function listen(
   return () => source.close();
 }
 
-/**
- * Sends an order and returns the server's hint, or an empty string.
- * @throws Error with the server's message if the order is rejected.
- */
-export async function sendOrder(order: PageOrder): Promise<string> {
-  const { hint = '' } = (await post('order', order)) as { readonly hint?: string };
-  return hint;
+/** @throws Error with the server's message if the order is rejected. */
+export async function sendOrder(order: PageOrder): Promise<OrderReply> {
+  return (await post('order', order)) as OrderReply;
+}
+
+export async function compare(request: DataRequest, signal?: AbortSignal): Promise<DataComparison | null> {
+  return (await post('data', request, signal)) as DataComparison | null;
 }
 
 export async function look(request: LookRequest, signal?: AbortSignal): Promise<LookAnswer> {
@@ -34,7 +41,13 @@ export async function sample(request: Pick<LookRequest, 'at'>, signal?: AbortSig
 }
 
 async function post(path: string, body: unknown, signal?: AbortSignal): Promise<unknown> {
-  const response = await fetch(path, { method: 'POST', body: JSON.stringify(body), signal: signal ?? null });
+  const response = await fetch(path, {
+    method: 'POST',
+    body: JSON.stringify(body),
+    signal: signal ?? null,
+  }).catch((cause: unknown) => {
+    throw new Error('The inspector has stopped, so nothing can be done here any more', { cause });
+  });
   if (!response.ok) throw new Error((await response.text()).trim());
   return response.json();
 }

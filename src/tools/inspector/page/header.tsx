@@ -1,5 +1,6 @@
 import { nodeColour } from './colours.ts';
 import { features } from './features.ts';
+import { order } from './orders.ts';
 import { Lessons } from './panels/narration.tsx';
 import {
   chooseNode,
@@ -8,8 +9,8 @@ import {
   isConnected,
   mainActor,
   moment,
+  nodeStateInWords,
   nodes,
-  order,
   timeline,
 } from './state.ts';
 import { followTimeline } from './stately/follow-timeline.ts';
@@ -17,7 +18,6 @@ import { StatelyButton } from './stately/stately-button.tsx';
 import { Theme } from './theme.tsx';
 import { useLook } from './use-look.ts';
 import { ViewTabs } from './view-tabs.tsx';
-import { stateInWords } from './words.ts';
 
 /** With more nodes than this, the header has room only for their ids. */
 const NODES_WITH_WORDS_MAX = 10;
@@ -33,7 +33,7 @@ export function Header() {
   return (
     <header>
       <h1>
-        {title} <small>{subtitle}</small>
+        {title} <small>{isConnected.value ? subtitle : 'stopped'}</small>
       </h1>
       <ViewTabs />
       <div class={nodes.value.length > NODES_WITH_WORDS_MAX ? 'nodes many' : 'nodes'}>
@@ -55,7 +55,7 @@ export function Header() {
                 type="button"
                 class="fail"
                 title={`Fail node ${node} as a bug would`}
-                disabled={!isUp}
+                disabled={!isUp || !isConnected.value}
                 onClick={() => void order({ do: 'fail', node })}
               >
                 <svg viewBox="0 0 16 16" aria-hidden="true">
@@ -67,6 +67,7 @@ export function Header() {
               <button
                 type="button"
                 class="power"
+                disabled={!isConnected.value}
                 title={isUp ? `Crash node ${node}` : `Restart node ${node}`}
                 onClick={() => void order({ do: isUp ? 'crash' : 'restart', node })}
               >
@@ -78,7 +79,9 @@ export function Header() {
           </div>
         ))}
       </div>
-      {isConnected.value ? null : <em role="alert">The inspector has stopped</em>}
+      {isConnected.value ? null : (
+        <em role="alert">The inspector has stopped. This is its last known state.</em>
+      )}
       <Lessons />
       <StatelyButton follow={followTimeline} />
       <Theme />
@@ -92,7 +95,7 @@ function stateOf(node: string): string {
   const change = track && timeline.stateAt(track, moment.value);
   const chart = track && introduction.value?.charts[track.role];
   if (change === undefined || chart === undefined) return 'up';
-  return chart.type === 'parallel' ? track!.role : stateInWords(chart, change.after);
+  return chart.type === 'parallel' ? track!.role : nodeStateInWords(track!, change);
 }
 
 /** Returns a short summary of the context of each node's main actor. */

@@ -26,6 +26,8 @@ export function listenToKeys(): () => void {
     const { target, key, shiftKey, ctrlKey, altKey, metaKey } = event;
     if (ctrlKey || altKey || metaKey) return;
     if (target instanceof HTMLElement && target.matches('input, select, textarea')) return;
+    // Space presses a button that has the focus.
+    if (key === ' ' && target instanceof Element && target.matches('button, summary, [role=button]')) return;
     const act = (introduction.value?.isRace ? RACE_KEYS : KEYS)[shiftKey ? `Shift ${key}` : key];
     if (act !== undefined) {
       event.preventDefault();

@@ -16,7 +16,7 @@ import { listenToKeys } from './keys.ts';
 import { Side } from './panels/side.tsx';
 import { RaceView } from './race/race-view.tsx';
 import { route } from './route.ts';
-import { begin, introduction, isClusterShown } from './state.ts';
+import { begin, introduction, isClusterShown, isConnected, isLoaded } from './state.ts';
 import { Strip } from './timeline/strip.tsx';
 import { TimeBar } from './timeline/time-bar.tsx';
 
@@ -29,6 +29,7 @@ function TimelineView() {
   useLayoutEffect(begin, []);
   useLayoutEffect(listenToKeys, []);
   if (introduction.value === undefined) return <p class="waiting">Connecting…</p>;
+  if (!isLoaded.value && isConnected.value) return <p class="waiting">Loading the history…</p>;
   if (introduction.value.isRace) return <RaceView />;
   return (
     <>

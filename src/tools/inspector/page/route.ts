@@ -13,11 +13,15 @@ const NAMES = [
   'stranded',
   'error',
   'queue',
+  'chart',
+  'panel',
+  'node',
 ] as const;
 
 /**
  * `view` is a page, `dead-letters`, or absent for the actors of `machine`. `id` selects one actor, and `queue` one
  * queue. The others filter the list: `state` is a path of keys as JSON, and `error` is the pattern of a group of failures.
+ * On the timeline, `chart` is a role or `Cluster`, `panel` a tab of the sidebar, and `node` the selected node.
  */
 export type Route = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
 

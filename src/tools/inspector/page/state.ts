@@ -1,10 +1,12 @@
 import { batch, computed, signal } from '@preact/signals';
 import { formatId } from '../../../../machines/shared/transaction-id.ts';
-import type { Introduction, PageOrder, ServerEvent } from '../messages.ts';
+import type { Answer, Introduction, ServerEvent } from '../messages.ts';
 import { statePathsOf } from './chart/taken-transitions.ts';
-import { listen, sendOrder } from './connection.ts';
+import { listen } from './connection.ts';
 import { loadFeatures } from './features.ts';
-import { type ActorTrack, type MessageTrack, Timeline } from './timeline/timeline.ts';
+import { changeRoute, route } from './route.ts';
+import { type ActorTrack, type MessageTrack, type StateChange, Timeline } from './timeline/timeline.ts';
+import { stateInWords } from './words.ts';
 
 /* The state of the page, derived from the history and the selected moment. */
 
@@ -16,10 +18,17 @@ export const timeline = new Timeline();
 export const version = signal(0);
 export const introduction = signal<Introduction | undefined>(undefined);
 export const isConnected = signal(true);
+/** Until the whole history has arrived, the page would show an earlier moment as the present. */
+export const isLoaded = signal(false);
 /** The reason why the last order was rejected. */
 export const problem = signal('');
 /** The server's hint about the last order. */
 export const hint = signal('');
+
+/** The answer to a command that has left the run as it was, with the moment and the number of remarks when it came. */
+export const aside = signal<
+  (Answer & Readonly<{ line: string; moment: number; remarks: number }>) | undefined
+>(undefined);
 
 /** The current input of the prompt. */
 export const promptLine = signal('');
@@ -32,11 +41,18 @@ export const speed = signal(0.02);
 /** Whether the recorded history is being played back. */
 export const isReplaying = signal(false);
 
-export const chosenNode = signal<string | undefined>(undefined);
 /** The address of the selected actor, if the user selected an actor rather than a node. */
 export const chosenActor = signal<string | undefined>(undefined);
-const chosenRole = signal<string | undefined>(undefined);
-export const choseCluster = signal<boolean | undefined>(undefined);
+/** The name of the Cluster view in the URL. The name of a role is in lower case by convention. */
+export const CLUSTER = 'Cluster';
+/** The role that was chosen last, which the Actor panel keeps beside the Cluster view. */
+const lastRole = signal<string | undefined>(undefined);
+const chosenRole = computed(() => {
+  const { charts = {}, violation } = introduction.value ?? {};
+  return [route.value.chart, lastRole.value, violation?.role].find(
+    (name) => name !== undefined && Object.hasOwn(charts, name),
+  );
+});
 
 export const moment = computed(() => {
   version.value;
@@ -46,7 +62,7 @@ export const nowMs = computed(() =>
   past.value === undefined ? systemClock.value.nowMs : timeline.timeOf(past.value),
 );
 export const isPlaying = computed(
-  () => isReplaying.value || (past.value === undefined && systemClock.value.speed > 0),
+  () => isReplaying.value || (past.value === undefined && systemClock.value.speed > 0 && isConnected.value),
 );
 export const nodes = computed(() => {
   version.value;
@@ -67,9 +83,12 @@ export const role = computed(() => {
 });
 export const chart = computed(() => introduction.value?.charts[role.value]);
 /** Whether the Cluster view is shown instead of the chart. */
-export const isClusterShown = computed(
-  () => choseCluster.value ?? (introduction.value?.view.sampled !== undefined && !chart.value?.isHosted),
-);
+export const isClusterShown = computed(() => {
+  if (route.value.chart === CLUSTER) return true;
+  return (
+    chosenRole.value === undefined && introduction.value?.view.sampled !== undefined && !chart.value?.isHosted
+  );
+});
 export const places = computed(() => (chart.value === undefined ? new Map() : statePathsOf(chart.value)));
 /** The actors of the displayed role, with their states at the selected moment. */
 export const actors = computed(() => {
@@ -78,22 +97,23 @@ export const actors = computed(() => {
   return chart.value?.isHosted ? latest.filter(({ isFinished }) => !isFinished) : latest;
 });
 export const focusedNode = computed(
-  () => chosenNode.value ?? introduction.value?.violation?.node ?? nodes.value[0]?.node,
+  () => route.value.node ?? introduction.value?.violation?.node ?? nodes.value[0]?.node,
 );
 
 export function chooseActor({ address, node }: ActorTrack): void {
   chosenActor.value = address;
-  chosenNode.value = node;
+  changeRoute({ node });
 }
 
 export function chooseNode(node: string): void {
   chosenActor.value = undefined;
-  chosenNode.value = node;
+  changeRoute({ node });
 }
 
-export function chooseRole(name: string): void {
-  chosenRole.value = name;
-  choseCluster.value = false;
+/** @param name A role, or {@link CLUSTER}. */
+export function chooseChart(name: string): void {
+  lastRole.value = chosenRole.value;
+  changeRoute({ chart: name });
 }
 
 /** Returns the key of an actor as the shell prints it. */
@@ -115,6 +135,22 @@ export function actorName(track: Pick<ActorTrack, 'role' | 'key'>): string {
     : `${track.role} ${keyText(track)}`.trim();
 }
 
+/** Describes the state of an actor beside its node. */
+export function nodeStateInWords({ role, changes }: ActorTrack, { at, after }: StateChange): string {
+  const { charts, view } = introduction.value!;
+  const words = stateInWords(charts[role]!, after);
+  const initial = view.initialWord;
+  if (initial === undefined) return words;
+  const start = changes.findLastIndex((change) => change.at <= at && change.before === null);
+  const hasLeft = changes.some(
+    (change, index) =>
+      index >= start &&
+      change.at <= at &&
+      !stateInWords(charts[role]!, change.after ?? after).startsWith(initial.state),
+  );
+  return hasLeft ? words : words.replace(initial.state, initial.word);
+}
+
 /** Returns the actor whose state represents the node. */
 export function mainActor(node: string): ActorTrack | undefined {
   for (const name of introduction.value?.view.roles ?? []) {
@@ -122,25 +158,6 @@ export function mainActor(node: string): ActorTrack | undefined {
     if (track !== undefined) return track;
   }
   return undefined;
-}
-
-/**
- * Sends an order. If a past moment of a simulation is selected, first rewinds the simulation to that moment.
- */
-export async function order(pageOrder: PageOrder): Promise<void> {
-  problem.value = '';
-  hint.value = '';
-  try {
-    const { value: at } = past;
-    if (at !== undefined && introduction.value?.world === 'simulated') {
-      past.value = undefined;
-      isReplaying.value = false;
-      await sendOrder({ do: 'rewind', to: at - 1 });
-    }
-    hint.value = await sendOrder(pageOrder);
-  } catch (error) {
-    problem.value = error instanceof Error ? error.message : String(error);
-  }
 }
 
 /** Subscribes to the history, which makes a live system trace. Returns a function that unsubscribes. */
@@ -165,10 +182,21 @@ function onServerEvent(event: ServerEvent): void {
     switch (event.event) {
       case 'introduction':
         introduction.value = event.introduction;
+        isLoaded.value = false;
         document.title = `${event.introduction.title} · Synod`;
         return;
       case 'records':
-        timeline.take(event.from, event.records, event.summary);
+        // Another tab has discarded the selected moment.
+        if (event.summary === undefined && past.value !== undefined && past.value > event.from)
+          past.value = undefined;
+        timeline.take(
+          event.from,
+          event.records,
+          event.summary,
+          introduction.value?.world === 'simulated' ? event.steps : [],
+        );
+        timeline.cuts = event.cuts;
+        if (event.isLast) isLoaded.value = true;
         if (introduction.value?.world === 'threads' && timeline.records.length > LIVE_RECORDS.max)
           timeline.compact(LIVE_RECORDS.kept);
         if (past.value !== undefined && (past.value > timeline.end || past.value < timeline.first))

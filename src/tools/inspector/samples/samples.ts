@@ -45,8 +45,9 @@ export interface Replies {
 export interface RaftSample {
   readonly term: number;
   readonly votedFor: string | undefined;
-  /** A disk has only the index up to which the entries were applied. */
   readonly commitIndex: number;
+  /** A disk has no commit index. `commitIndex` is then the index up to which the entries were applied. */
+  readonly isFromDisk?: true;
   /** The last index that a snapshot has replaced. */
   readonly base: number;
   readonly entries: readonly { readonly index: number; readonly term: number; readonly text: string }[];
@@ -100,4 +101,24 @@ export interface VersionsSample {
   readonly keys: readonly { readonly key: string; readonly versions: readonly VersionSample[] }[];
   /** Whether those are all keys of the server. */
   readonly isComplete: boolean;
+}
+
+/** The Data panel shows this many rows at a time. */
+export const DATA_ROWS = 100;
+
+/** The replicated data of all nodes, for the Data panel. */
+export interface DataComparison {
+  /** The nodes whose data was compared. */
+  readonly nodes: readonly string[];
+  /** The nodes that are down or do not respond. */
+  readonly unknown: readonly string[];
+  readonly keys: number;
+  readonly differences: number;
+  readonly rows: readonly DataRow[];
+}
+
+export interface DataRow {
+  readonly key: string;
+  /** One value if all nodes have it. Otherwise that of each node, which is null where the key is missing. */
+  readonly values: readonly (string | null)[];
 }

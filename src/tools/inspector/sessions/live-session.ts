@@ -1,6 +1,5 @@
 import type { TraceRecord } from '../../../../actors/core/inspection/trace.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import { isSynodError } from '../../../../actors/support/errors.ts';
 import { NodeGroup } from '../../../cluster/node-group.ts';
 import type { Actors } from '../../../durable/references/actors.ts';
 import { withinTime } from '../../../support/time-limit.ts';
@@ -8,16 +7,21 @@ import type { Prompt } from '../../shell/page-prompt.ts';
 import { isShown } from '../events.ts';
 import { History } from '../history.ts';
 import type {
+  Answer,
   ClockStatus,
+  DataRequest,
   HistoryRecord,
   Introduction,
   LookAnswer,
   LookRequest,
+  OrderEvent,
   PageOrder,
 } from '../messages.ts';
-import { orderText, perform } from '../orders.ts';
+import { answerWithoutSystem, orderText, perform } from '../orders.ts';
+import { compareData, type PartReader } from '../samples/compare-data.ts';
+import { DATA_PROBE } from '../samples/data-probe.ts';
 import type { Sampler } from '../samples/sample-node.ts';
-import type { ClusterSample, NodeSample } from '../samples/samples.ts';
+import type { ClusterSample, DataComparison, NodeSample } from '../samples/samples.ts';
 import { lookAtActor } from './look-at-actor.ts';
 import { type PolledSource, pollStates } from './polled-states.ts';
 import type { Session } from './session.ts';
@@ -60,6 +64,9 @@ export class LiveSession implements Session {
   #clockReading = { atMs: 0, nowMs: 0 };
   #orders = 0;
   readonly #lastSamples = new Map<string, NodeSample>();
+  /** The nodes whose state at the start of tracing has not been reported yet, and the one whose actors are being reported. */
+  #unreported = new Set<string>();
+  #reporting: string | undefined;
   /** The time of the last record in the history. */
   #lastMs = 0;
 
@@ -111,18 +118,36 @@ export class LiveSession implements Session {
     };
   }
 
-  /** Starts an order without waiting for it. Its outcome is added to the history later. */
-  async order(order: PageOrder): Promise<undefined> {
-    const { cluster, prompt } = this.#options;
-    const number = ++this.#orders;
-    const append = (record: HistoryRecord) => void this.#buffered.push(record);
-    const outcome = (text: string, failed: boolean) =>
-      append({ atMs: this.#nowMs, event: 'outcome', order: number, text, failed });
-    append({ atMs: this.#nowMs, event: 'order', order: number, text: orderText(order) });
-    void perform(order, cluster, prompt).then(
-      (text) => outcome(text, false),
-      (error: unknown) => outcome(isSynodError(error) ? error.message : String(error), true),
+  compare({ at, offset }: DataRequest, signal?: AbortSignal): Promise<DataComparison | undefined> {
+    const { cluster, introduction } = this.#options;
+    const { data } = introduction.view;
+    if (at !== undefined || data === undefined) return Promise.resolve(undefined);
+    const readerOf =
+      (node: string): PartReader =>
+      (options) =>
+        withinTime(
+          PROBE_MS_MAX,
+          NodeGroup.probe(cluster, node, { module: DATA_PROBE, options }),
+        ) as ReturnType<PartReader>;
+    return compareData(
+      data,
+      new Map(cluster.nodes.map(String).map((node) => [node, readerOf(node)])),
+      offset,
+      signal,
     );
+  }
+
+  /** Starts an order without waiting for it. Its outcome is added to the history later. */
+  async order(order: PageOrder): Promise<Answer | undefined> {
+    const immediate = answerWithoutSystem(order, this.#options.prompt);
+    if (immediate !== undefined) return immediate;
+    const number = ++this.#orders;
+    const append = (event: OrderEvent) => void this.#buffered.push({ atMs: this.#nowMs, ...event });
+    append({ event: 'order', order: number, text: orderText(order) });
+    void perform(order, this.#options).then((answer) =>
+      append({ event: 'outcome', order: number, ...answer }),
+    );
+    return undefined;
   }
 
   watched(isWatched: boolean): void {
@@ -146,6 +171,7 @@ export class LiveSession implements Session {
     if (this.#stop !== undefined) return;
     this.history.clear();
     const { cluster } = this.#options;
+    this.#unreported = new Set(cluster.nodes.map(String));
     this.#timer = setInterval(() => this.#sort(), INTERVAL_MS);
     if (this.#options.polled !== undefined) {
       const onRecord = (record: TraceRecord): void => this.#onRecord({ ...record, atMs: performance.now() });
@@ -164,6 +190,9 @@ export class LiveSession implements Session {
         event: 'state',
         node,
         ...change,
+        // A crash on request discards the watchdog, and a restart creates another.
+        ...(change.after === null && { after: 'stopped', on: 'stop' }),
+        ...(change.on === 'xstate.init' && this.#unreported.has(node) && { isEarlier: true as const }),
         outlivesNode: true,
       }),
     );
@@ -183,7 +212,17 @@ export class LiveSession implements Session {
   #onRecord(record: TraceRecord): void {
     if (record.atMs > this.#clockReading.atMs || this.#clockReading.nowMs === 0)
       this.#clockReading = { atMs: record.atMs, nowMs: performance.now() };
-    if (isShown(record)) this.#buffered.push(record);
+    if (isShown(record))
+      this.#buffered.push(this.#isEarlier(record) ? { ...record, isEarlier: true } : record);
+  }
+
+  /** A node's first record says whether it is up. Its actors follow directly. */
+  #isEarlier(record: TraceRecord): boolean {
+    if (record.event === 'state' && record.before === null && record.node === this.#reporting) return true;
+    const isFirst =
+      (record.event === 'start' || record.event === 'crash') && this.#unreported.delete(record.node);
+    this.#reporting = isFirst ? record.node : undefined;
+    return isFirst;
   }
 
   #sort(): void {

@@ -1,15 +1,19 @@
+import type { NodeContents } from '../../../../actors/core/inspection/probe.ts';
+import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import type { Trace } from '../../../traces/trace.ts';
 import type { EventTrace } from '../../model-checker/counterexamples/event-trace.ts';
 import { loadProtocol } from '../../simulation/load-protocol.ts';
 import { rerun } from '../../simulation/replay.ts';
 import { isShown } from '../events.ts';
 import { History } from '../history.ts';
-import type { ClockStatus, Introduction, LookAnswer, LookRequest } from '../messages.ts';
+import type { ClockStatus, DataRequest, Introduction, LookAnswer, LookRequest } from '../messages.ts';
+import { offenderIn } from '../offender.ts';
 import { chartsOf } from '../protocol-charts.ts';
 import { displayOf } from '../protocol-display.ts';
 import { programViewOf } from '../protocol-views.ts';
+import { compareData, copyingReader, type PartReader } from '../samples/compare-data.ts';
 import { type Sampler, sampleNode, sampleWorld } from '../samples/sample-node.ts';
-import type { ClusterSample, NodeSample } from '../samples/samples.ts';
+import type { ClusterSample, DataComparison, NodeSample } from '../samples/samples.ts';
 import type { Session } from './session.ts';
 
 /** A session for a recorded run. If the run was simulated, actor contexts are recovered by replaying it. */
@@ -57,7 +61,7 @@ export class RecordedSession implements Session {
         violation: {
           invariant: outcome.invariant,
           message: outcome.message,
-          ...(outcome.node && { node: outcome.node }),
+          ...offenderIn(this.#trace, view),
           ...(outcome.occurredMs !== undefined && { occurredMs: outcome.occurredMs }),
         },
       }),
@@ -75,24 +79,51 @@ export class RecordedSession implements Session {
   }
 
   async sample(at?: number, signal?: AbortSignal): Promise<ClusterSample> {
-    const { run } = this.#trace.header;
     const nodes: Record<string, NodeSample> = {};
     let sample: ClusterSample = { atMs: 0, nodes };
-    if (run.world !== 'simulated') return sample;
     await this.introduce();
     const sampler = this.#sampler;
+    await this.#readAt(at, signal, {
+      world(world) {
+        sample = sampleWorld(world, sampler);
+      },
+      node(node, contents) {
+        nodes[node] = (sampler?.probe ?? sampleNode)(contents);
+      },
+    });
+    return sample;
+  }
+
+  async compare({ at, offset }: DataRequest, signal?: AbortSignal): Promise<DataComparison | undefined> {
+    const { data } = (await this.introduce()).view;
+    if (data === undefined) return undefined;
+    const readers = new Map<string, PartReader>();
+    const node = (name: string, contents: NodeContents): void =>
+      void readers.set(name, copyingReader(contents, data));
+    await this.#readAt(at, signal, {
+      world(world) {
+        for (const name of world.nodes) node(name, world.contentsOf(name));
+      },
+      node,
+    });
+    return readers.size === 0 ? undefined : compareData(data, readers, offset, signal);
+  }
+
+  /** Replays the run up to a record, and passes on its world or its nodes. Passes nothing if that is impossible. */
+  async #readAt(
+    at: number | undefined,
+    signal: AbortSignal | undefined,
+    read: { world(world: SimulatedHost): void; node(node: string, contents: NodeContents): void },
+  ): Promise<void> {
+    if (this.#trace.header.run.world !== 'simulated') return;
     await this.#inTurn<unknown>(at, signal, (until) =>
       this.#explored === undefined
         ? rerun(this.#trace, { until, selection: { actorsMax: 0 }, ...(signal && { signal }) }, (world) => {
             // The replay of another release's trace can be at another moment by then.
-            if (world.clock.now() === this.#trace.records[until - 1]?.atMs)
-              sample = sampleWorld(world, sampler);
+            if (world.clock.now() === this.#trace.records[until - 1]?.atMs) read.world(world);
           })
-        : this.#explored.contentsAfter(until, (node, contents) => {
-            nodes[node] = (sampler?.probe ?? sampleNode)(contents);
-          }),
+        : this.#explored.contentsAfter(until, read.node),
     );
-    return sample;
   }
 
   /** Serializes the requests, because each one runs a simulation. `until` counts the records of the trace. */

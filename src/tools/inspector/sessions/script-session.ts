@@ -54,6 +54,7 @@ async function play(
   let paragraphs: readonly string[] = [];
   /** The number of the running command. It is negative, because the viewer's orders count from 1. */
   let order = 0;
+  let isTakenOver = false;
 
   const emit = (event: OrderEvent | NarrationEvent): void => {
     if (!ending.signal.aborted) trace({ atMs: simulator.world?.clock.now() ?? 0, ...event });
@@ -103,10 +104,17 @@ async function play(
     prompt: pagePrompt(created.cluster, user.applications),
     script: {
       signal: ending.signal,
-      interrupt: () =>
-        end('interrupted', [
-          'You have taken over, so the script has stopped. To resume it, go back in time.',
-        ]),
+      interrupt() {
+        if (isTakenOver) return;
+        isTakenOver = true;
+        const state = ending.signal.aborted
+          ? 'so the script no longer describes this run'
+          : 'so the script has stopped';
+        const advice = 'Press ▶ to let the cluster run, or Back to return to the script.';
+        const paragraphs = [`You have taken over, ${state}. ${advice}`];
+        trace({ atMs: created.world.clock.now(), event: 'narration', phase: 'interrupted', paragraphs });
+        ending.abort();
+      },
     },
   };
 }

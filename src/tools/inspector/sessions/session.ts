@@ -1,6 +1,14 @@
 import type { History } from '../history.ts';
-import type { ClockStatus, Introduction, LookAnswer, LookRequest, PageOrder } from '../messages.ts';
-import type { ClusterSample } from '../samples/samples.ts';
+import type {
+  Answer,
+  ClockStatus,
+  DataRequest,
+  Introduction,
+  LookAnswer,
+  LookRequest,
+  PageOrder,
+} from '../messages.ts';
+import type { ClusterSample, DataComparison } from '../samples/samples.ts';
 
 /** The data source of an inspector: a running system or a recorded run. */
 export interface Session extends AsyncDisposable {
@@ -14,11 +22,14 @@ export interface Session extends AsyncDisposable {
   look(request: LookRequest, signal?: AbortSignal): Promise<LookAnswer | undefined>;
   /** Returns the data of the Cluster view, now or after record `at`. */
   sample(at?: number, signal?: AbortSignal): Promise<ClusterSample>;
+  /** Compares the replicated data of the nodes. Returns undefined if it is not available at that moment. */
+  compare(request: DataRequest, signal?: AbortSignal): Promise<DataComparison | undefined>;
   /**
-   * Executes a command from the page. The outcome is added to the history. May return a hint to display.
+   * Executes a command from the page. The outcome is added to the history, or returned if the command has left the system as it
+   * was. May return a hint to display.
    * @throws SynodError if the command is rejected.
    */
-  order(order: PageOrder): Promise<string | undefined>;
+  order(order: PageOrder): Promise<string | Answer | undefined>;
   /** Reports whether any page is connected. A simulation does not advance without one. */
   watched(isWatched: boolean): void;
 }

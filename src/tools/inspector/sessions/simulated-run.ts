@@ -1,11 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
-import { isSynodError } from '../../../../actors/support/errors.ts';
 import type { NodeGroup } from '../../../cluster/node-group.ts';
 import type { Prompt } from '../../shell/page-prompt.ts';
 import { isShown } from '../events.ts';
 import type { History } from '../history.ts';
-import type { HistoryRecord, PageOrder } from '../messages.ts';
+import type { HistoryRecord, OrderEvent, PageOrder } from '../messages.ts';
 import { orderText, perform } from '../orders.ts';
 
 /** A simulated system that is starting. */
@@ -69,25 +68,21 @@ export class Run {
     if (this.steps % STEPS_PER_TURN === 0) await nextTurn();
   }
 
-  /** Starts an order at `atMs`, which must precede the next event. Does not wait for the outcome. */
+  /** Starts an order at `atMs`, which must precede the next event. Does not wait for an outcome that takes virtual time. */
   async order(order: PageOrder, atMs: number): Promise<void> {
+    const { script, world } = this.simulation;
     // Events can be due at this very time, such as the next command of a script. They belong to the step of the order.
     this.steps += 1;
-    this.simulation.script?.interrupt();
-    await this.simulation.world.run(atMs);
+    script?.interrupt();
+    await world.run(atMs);
     const number = ++this.#orders;
-    const emit = (event: 'order' | 'outcome', text: string, failed = false) => {
-      const record = { atMs: this.nowMs, event, order: number, text };
-      this.history?.add((event === 'outcome' ? { ...record, failed } : record) as HistoryRecord, this.steps);
-    };
-    emit('order', orderText(order));
-    const { cluster, prompt, world } = this.simulation;
-    perform(order, cluster, prompt, world).then(
-      (text) => emit('outcome', text),
-      (error: unknown) => emit('outcome', isSynodError(error) ? error.message : String(error), true),
+    const emit = (event: OrderEvent) => this.history?.add({ atMs: this.nowMs, ...event }, this.steps);
+    emit({ event: 'order', order: number, text: orderText(order) });
+    const ending = perform(order, this.simulation).then((answer) =>
+      emit({ event: 'outcome', order: number, ...answer }),
     );
-    // Let the work that needs no virtual time finish now.
-    await nextTurn();
+    // A delivery runs the world itself. Other orders get a turn for the work that needs no virtual time.
+    await (order.do === 'deliver' ? ending : nextTurn());
   }
 
   /** Replays the orders of another run, up to `step`. */

@@ -1,15 +1,22 @@
 import type { Chart } from '../../../../actors/core/inspection/chart.ts';
+import { actionNamed } from '../../scenario/actions.ts';
 import { History } from '../history.ts';
 import type {
+  Answer,
   ClockStatus,
+  DataRequest,
   HistoryRecord,
   Introduction,
   LookAnswer,
   LookRequest,
   PageOrder,
 } from '../messages.ts';
+import { answerWithoutSystem } from '../orders.ts';
+import { compareData, type PartReader } from '../samples/compare-data.ts';
+import { probe } from '../samples/data-probe.ts';
 import { type Sampler, sampleWorld } from '../samples/sample-node.ts';
-import type { ClusterSample } from '../samples/samples.ts';
+import type { ClusterSample, DataComparison } from '../samples/samples.ts';
+import { answerIfHarmless } from './harmless-orders.ts';
 import type { Session } from './session.ts';
 import { type MakeSimulation, type PastOrder, Run } from './simulated-run.ts';
 
@@ -25,6 +32,8 @@ const INTERVAL_MS = 20;
 const BUSY_MS = 12;
 /** Stepping gives up after this much virtual time without a visible change. */
 const QUIET_MS_MAX = 2000;
+
+const PLAYBACK: readonly PageOrder['do'][] = ['play', 'step', 'command', 'comment', 'next', 'rewind'];
 
 /** A session for a simulated system, which the page can pause, step and rewind. */
 export class SimulatedSession implements Session {
@@ -78,8 +87,11 @@ export class SimulatedSession implements Session {
     this.#schedule();
   }
 
-  async order(order: PageOrder): Promise<string | undefined> {
+  async order(order: PageOrder): Promise<string | Answer | undefined> {
     this.#orders += 1;
+    if (!PLAYBACK.includes(order.do)) return this.#enqueue(() => this.#execute(order));
+    const to = order.do === 'rewind' ? order.to : order.at;
+    if (to !== undefined) await this.#enqueue(() => this.#rewind(to));
     switch (order.do) {
       case 'play':
         this.#play(Math.max(0, order.speed));
@@ -92,13 +104,24 @@ export class SimulatedSession implements Session {
         return this.#stepUntil(pausesScript, 'script');
       case 'next':
         return this.#stepUntil((record) => isChange(record, order.role));
-      case 'rewind':
-        await this.#enqueue(() => this.#rewind(order.to));
-        return undefined;
       default:
-        await this.#enqueue(() => this.#execute(order));
         return undefined;
     }
+  }
+
+  compare({ at, offset }: DataRequest, signal?: AbortSignal): Promise<DataComparison | undefined> {
+    return this.#enqueue(async () => {
+      const { data } = this.#options.introduction.view;
+      signal?.throwIfAborted();
+      const { world } = (await this.#runAt(at)).simulation;
+      const readerOf =
+        (node: string): PartReader =>
+        (request) =>
+          probe(world.contentsOf(node), request);
+      return (
+        data && compareData(data, new Map(world.nodes.map((node) => [node, readerOf(node)])), offset, signal)
+      );
+    });
   }
 
   look({ at, ...selection }: LookRequest, signal?: AbortSignal): Promise<LookAnswer> {
@@ -186,11 +209,33 @@ export class SimulatedSession implements Session {
     });
   }
 
-  async #execute(order: PageOrder): Promise<void> {
+  /** Returns the answer to an order that leaves the run as it is. Such an order neither stops a script nor discards the future. */
+  async #execute({ at, ...order }: PageOrder): Promise<Answer | undefined> {
+    const shown = await this.#runAt(at);
+    const answer =
+      answerWithoutSystem(order, shown.simulation.prompt) ?? (await this.#answerAside(order, shown));
+    if (answer !== undefined) return answer;
+    if (at !== undefined) await this.#rewind(at);
     // The displayed clock may be past the last event, but no event is due before this time.
     const atMs = this.clock.nowMs;
     await this.#run.order(order, atMs);
     this.#pastOrders.push({ step: this.#run.steps, atMs, order });
+    return undefined;
+  }
+
+  /** Until the viewer takes over from a script, each order is first tried on a copy of the run. */
+  async #answerAside(order: PageOrder, { steps, simulation }: Run): Promise<Answer | undefined> {
+    if (simulation.script === undefined || this.#pastOrders.some(({ step }) => step <= steps))
+      return undefined;
+    const action =
+      order.do === 'prompt' ? simulation.prompt?.check(order.line).action : actionNamed(order.do);
+    const copy = await Run.start(this.#options.make);
+    try {
+      await copy.follow([], steps);
+      return await answerIfHarmless(copy, order, action);
+    } finally {
+      await copy.close();
+    }
   }
 
   async #rewind(to: number): Promise<void> {

@@ -124,10 +124,10 @@ describe('the Cluster view', () => {
     const { page } = await openPage(browser!, inspector.url);
     await cluster.disconnect('clients', 0);
     await page.getByRole('button', { name: 'Links', exact: true }).click();
-    await button(page, 'Reconnect the clients').click();
+    await button(page, 'Heal all links').click();
     await type(page, 'set drink milk');
     await untilSays(page, /milk/);
-    await button(page, 'Reconnect the clients').waitFor({ state: 'detached' });
+    await button(page, 'Heal all links').waitFor({ state: 'detached' });
     await page.close();
   });
 

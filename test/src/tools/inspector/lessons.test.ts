@@ -184,7 +184,7 @@ describe('a script in the inspector', () => {
     const to = session.history.end - 1;
     await session.order({ do: 'crash', node: '0' });
     while (session.clock.nowMs < 500) await session.order({ do: 'step' });
-    expect([phaseOf(session), outputOf(session)]).to.deep.equal(['interrupted', []]);
+    expect([phaseOf(session), outputOf(session)]).to.deep.equal(['interrupted', ['node 0 is down']]);
     expect(traceOf(session)).not.to.include('sleep 50');
     expect(await session.order({ do: 'comment' })).to.equal('No script is running');
     await session.order({ do: 'rewind', to });

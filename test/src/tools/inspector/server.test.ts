@@ -26,6 +26,9 @@ class StubSession implements Session {
   async look() {
     return {};
   }
+  async compare() {
+    return undefined;
+  }
   async order(order: PageOrder): Promise<undefined> {
     this.orders.push(order);
   }

@@ -52,7 +52,6 @@ describe('SimulatedSession', () => {
     const [first, second] = votes().map((record) => (record.event === 'send' ? record.id : ''));
     await session.order({ do: 'lose', frame: first!, name: 'one' });
     await session.order({ do: 'deliver', frame: second!, name: 'another' });
-    await session.order({ do: 'step' });
     const fates = recordsOf(session).flatMap((record) =>
       record.event === 'deliver' || record.event === 'drop' ? [[record.event, record.id]] : [],
     );
@@ -71,7 +70,7 @@ describe('SimulatedSession', () => {
     await using session = await raft(7);
     await nextLeader(session);
     expect(await session.order({ do: 'next', role: 'replica' })).to.equal(undefined);
-    let hint: string | undefined;
+    let hint: unknown;
     for (let order = 0; order < 9 && hint === undefined; order++)
       hint = await session.order({ do: 'next', role: 'server' });
     expect(hint).to.equal('Nothing changed for 2 s');
@@ -89,14 +88,14 @@ describe('SimulatedSession', () => {
     await using session = await raft(7);
     await nextLeader(session);
     await session.order({ do: 'prompt', line: 'set colour blue' });
-    await session.order({ do: 'prompt', line: 'no such command' });
+    const answer = await session.order({ do: 'prompt', line: 'no such command' });
     const outcomes = () => recordsOf(session).filter((record) => record.event === 'outcome');
-    expect(outcomes()).to.have.length(1);
-    expect(outcomes()[0]).to.include({ failed: true }).and.to.have.property('text').that.includes('help');
+    expect(outcomes()).to.have.length(0);
+    expect(answer).to.include({ failed: true }).and.to.have.property('text').that.includes('help');
     session.watched(true);
     await session.order({ do: 'play', speed: 1 });
-    while (outcomes().length < 2) await new Promise((resolve) => setTimeout(resolve, 10));
-    expect(outcomes()[1]).to.include({ failed: false, text: 'stored' });
+    while (outcomes().length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    expect(outcomes()[0]).to.include({ failed: false, text: 'stored' });
   });
 
   it('returns actor contexts for any past moment', async () => {

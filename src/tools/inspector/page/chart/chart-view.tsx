@@ -2,16 +2,7 @@ import { signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import { within } from '../../drawing/outline.ts';
-import {
-  actors,
-  chart,
-  chooseRole,
-  choseCluster,
-  introduction,
-  isClusterShown,
-  nodes,
-  role,
-} from '../state.ts';
+import { actors, CLUSTER, chart, chooseChart, introduction, isClusterShown, nodes, role } from '../state.ts';
 import { isUserMachine } from '../timeline/lanes.ts';
 import { ChartCanvas } from './chart-canvas.tsx';
 import { activeStates } from './taken-transitions.ts';
@@ -64,6 +55,9 @@ export function ChartView() {
       </nav>
       <div ref={area}>
         {problem === undefined ? null : <p role="alert">{problem}</p>}
+        {(drawing ?? problem) === undefined && chart.value !== undefined ? (
+          <p class="hint">Laying out the chart…</p>
+        ) : null}
         {drawing === undefined ? null : (
           <ChartCanvas
             drawing={drawing}
@@ -97,9 +91,7 @@ export function Roles() {
           type="button"
           class={isClusterShown.value ? 'pressed' : ''}
           aria-pressed={isClusterShown.value}
-          onClick={() => {
-            choseCluster.value = true;
-          }}
+          onClick={() => chooseChart(CLUSTER)}
         >
           Cluster
         </button>
@@ -110,7 +102,7 @@ export function Roles() {
           type="button"
           class={shown === name ? 'pressed' : ''}
           aria-pressed={shown === name}
-          onClick={() => chooseRole(name)}
+          onClick={() => chooseChart(name)}
         >
           {name}
         </button>

@@ -1,7 +1,7 @@
 import { Roles } from '../chart/chart-view.tsx';
 import { sample } from '../connection.ts';
 import { introduction, isPlaying, moment, past, timeline, version } from '../state.ts';
-import { useAtMoment } from '../use-look.ts';
+import { useAtMoment, whyUnknown } from '../use-look.ts';
 import { PaxosSlots, RaftLogs } from './logs.tsx';
 import { Network } from './network.tsx';
 import type { ShownNode } from './node-table.tsx';
@@ -21,9 +21,12 @@ const TABLES = {
 export function ClusterView() {
   version.value;
   const { world, view } = introduction.value!;
-  const { result, isOutdated } = useAtMoment(sample);
   // Nodes on threads can only be sampled in the present.
-  const at = world === 'threads' ? timeline.end : moment.value;
+  const canSample = world !== 'threads' || past.value === undefined;
+  const { result, isLoading, isOutdated } = useAtMoment(async (when, signal) =>
+    canSample ? sample(when, signal) : undefined,
+  );
+  const at = moment.value;
   const traced = new Map(timeline.nodesAt(at).map(({ node, isUp }) => [node, isUp]));
   // A node on another host is not traced, but counts towards a majority.
   const names = world === 'threads' && result ? Object.keys(result.nodes) : [...traced.keys()];
@@ -35,23 +38,16 @@ export function ClusterView() {
     }),
   );
   const Table = view.sampled && TABLES[view.sampled];
-  const hasNoData = result !== undefined && Object.keys(result.nodes).length === 0;
+  const isKnown = Object.keys(result?.nodes ?? {}).length > 0;
   return (
     <main class="chart">
       <nav class="tools">
         <Roles />
-        {world === 'threads' && past.value !== undefined ? (
-          <small>This view always shows the present.</small>
-        ) : null}
       </nav>
-      <section class="cluster" aria-label="Cluster" aria-busy={isOutdated && !isPlaying.value}>
+      <section class="cluster" aria-label="Cluster" aria-busy={isLoading || (isOutdated && !isPlaying.value)}>
         <Network nodes={nodes} at={at} sampledMs={result?.atMs ?? 0} />
-        {Table && hasNoData ? (
-          <p class="hint">
-            The data of the nodes is unknown, because this moment of the trace cannot be replayed.
-          </p>
-        ) : null}
-        {Table && result && !hasNoData ? <Table nodes={nodes} at={at} /> : null}
+        {Table && !isKnown && !isLoading ? <p class="hint">{whyUnknown('The data of the nodes')}</p> : null}
+        {Table && isKnown ? <Table nodes={nodes} at={at} /> : null}
       </section>
     </main>
   );

@@ -4,11 +4,18 @@ import { Chip, NodeTable, type TableProps } from './node-table.tsx';
 const COLUMNS_MAX = 6;
 
 export function RaftLogs({ nodes }: TableProps) {
+  const isCommittedSomewhere = (index: number, term: number): boolean =>
+    nodes.some(
+      ({ raft }) =>
+        raft &&
+        index <= raft.commitIndex &&
+        raft.entries.some((one) => one.index === index && one.term === term),
+    );
   return (
     <NodeTable
       nodes={nodes}
       title="Logs"
-      legend="Each term has its colour. An entry is filled once this server knows that it is committed. Until then, a later leader may overwrite it."
+      legend="Each term has its colour. An entry is filled once this server knows that it is committed. Until then, a later leader may overwrite it. A disk has no commit index, so ? means unknown."
       columns={lastPositions(nodes.map(({ raft }) => raft?.entries.at(-1)?.index ?? raft?.base ?? 0))}
       heading={(index) => `index ${index}`}
       summary={({ raft }) =>
@@ -16,7 +23,7 @@ export function RaftLogs({ nodes }: TableProps) {
           <>
             term {raft.term}
             <small>
-              commit index {raft.commitIndex}
+              commit index {raft.isFromDisk ? '?' : raft.commitIndex}
               {raft.votedFor === undefined ? '' : `, voted for ${raft.votedFor}`}
             </small>
           </>
@@ -26,11 +33,13 @@ export function RaftLogs({ nodes }: TableProps) {
         if (raft === undefined) return null;
         const entry = raft.entries.find((one) => one.index === index);
         if (entry === undefined) return index <= raft.base ? <small>in a snapshot</small> : null;
-        const isCommitted = index <= raft.commitIndex;
+        const isCommitted = raft.isFromDisk
+          ? isCommittedSomewhere(index, entry.term)
+          : index <= raft.commitIndex;
         return (
           <Chip colour={`var(--term-${entry.term % 4})`} isFinal={isCommitted} text={entry.text}>
             term {entry.term}
-            {isCommitted ? ' ✓' : ''}
+            {isCommitted ? ' ✓' : raft.isFromDisk && ' ?'}
           </Chip>
         );
       }}

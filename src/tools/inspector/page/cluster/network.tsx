@@ -12,6 +12,8 @@ const [PEERS_HEIGHT, CLIENTS_HEIGHT] = [66, 44];
 
 /** With more nodes, only the links with a fault are drawn. */
 const LINKED_NODES_MAX = 7;
+/** With more nodes, the words of the faults would overlap, so they are tooltips. */
+const LABELLED_NODES_MAX = 4;
 const RECENT_MESSAGES_MAX = 1000;
 
 /** On threads, a message arrives too soon to be seen, so it is shown for this long. */
@@ -61,7 +63,12 @@ export function Network({ nodes, at, sampledMs }: TableProps & { readonly sample
       ],
     }),
   );
-  const shared = { at, flights: flightsAt(at), showsHealthy: nodes.length <= LINKED_NODES_MAX };
+  const shared = {
+    at,
+    flights: flightsAt(at),
+    showsHealthy: nodes.length <= LINKED_NODES_MAX,
+    hasRoom: nodes.length <= LABELLED_NODES_MAX,
+  };
   return (
     <div class="network" ref={area} style={{ '--count': nodes.length, '--roles': latest.length }}>
       <Links curves={peers} height={PEERS_HEIGHT} {...shared} />
@@ -89,9 +96,10 @@ interface LinksProps {
   readonly at: number;
   readonly flights: ReadonlyMap<string, MessageTrack>;
   readonly showsHealthy: boolean;
+  readonly hasRoom: boolean;
 }
 
-function Links({ curves, height, at, flights, showsHealthy }: LinksProps) {
+function Links({ curves, height, at, flights, showsHealthy, hasRoom }: LinksProps) {
   const links = curves.map((curve) => ({ curve, key: `${curve.a} ${curve.b}`, fault: faultOf(curve, at) }));
   return (
     <div class="links" style={{ height: `${height}px` }}>
@@ -105,8 +113,13 @@ function Links({ curves, height, at, flights, showsHealthy }: LinksProps) {
       {links.map(
         ({ curve, key, fault }) =>
           fault && (
-            <span key={key} class="fault" style={placeOn(curve, curve.a === CLIENTS ? 0.62 : 0.5)}>
-              {fault}
+            <span
+              key={key}
+              class={hasRoom ? 'fault' : 'fault mark'}
+              title={`${curve.a}–${curve.b}: ${fault}`}
+              style={placeOn(curve, curve.a === CLIENTS ? 0.62 : 0.5)}
+            >
+              {hasRoom ? fault : markOf(fault)}
             </span>
           ),
       )}
@@ -160,6 +173,10 @@ function faultOf({ a, b }: Curve, at: number): string | undefined {
   if (!backward.connected) return `cut from ${b} to ${a}`;
   const loss = Math.max(forward.lossProbability, backward.lossProbability);
   return loss > 0 ? `drops ${Math.round(100 * loss)}%` : undefined;
+}
+
+function markOf(fault: string): string {
+  return fault.startsWith('cut') ? '✕' : '%';
 }
 
 /** @param part From 0 at the start of the curve to 1 at its end. */

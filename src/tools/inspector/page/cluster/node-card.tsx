@@ -1,9 +1,8 @@
 import type { ElectionTimer, Replies } from '../../samples/samples.ts';
 import { activeStates } from '../chart/taken-transitions.ts';
 import { nodeColour } from '../colours.ts';
-import { actorName, introduction, mainActor, nowMs } from '../state.ts';
+import { actorName, introduction, mainActor, nodeStateInWords, nowMs } from '../state.ts';
 import type { ShownActor } from '../timeline/timeline.ts';
-import { stateInWords } from '../words.ts';
 import type { ShownNode } from './node-table.tsx';
 
 /** @param props.actors The latest actor of each role on this node. */
@@ -49,7 +48,7 @@ export function NodeCard({
 function stateOf({ track, change, isFinished }: ShownActor): string {
   const chart = introduction.value!.charts[track.role]!;
   const wasStopped = isFinished && activeStates(chart, change.after).at(-1)?.type !== 'final';
-  return wasStopped ? 'stopped' : stateInWords(chart, change.after);
+  return wasStopped ? 'stopped' : nodeStateInWords(track, change);
 }
 
 function Timer({

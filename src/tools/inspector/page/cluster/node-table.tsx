@@ -17,6 +17,8 @@ interface NodeTableProps<Column> {
   readonly nodes: readonly ShownNode[];
   readonly title: string;
   readonly legend: string;
+  /** Replaces the legend while there are no columns. */
+  readonly empty?: string;
   readonly columns: readonly Column[];
   readonly heading: (column: Column) => ComponentChildren;
   /** Describes a node at the start of its row. */
@@ -29,6 +31,7 @@ export function NodeTable<Column>({
   nodes,
   title,
   legend,
+  empty = 'Nothing has been written yet.',
   columns,
   heading,
   summary,
@@ -64,7 +67,7 @@ export function NodeTable<Column>({
           ))}
         </tbody>
       </table>
-      <p class="legend">{columns.length === 0 ? 'Nothing has been written yet.' : legend}</p>
+      <p class="legend">{columns.length === 0 ? empty : legend}</p>
     </>
   );
 }

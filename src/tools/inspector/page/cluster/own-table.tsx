@@ -8,6 +8,7 @@ export function OwnTable({ nodes }: TableProps) {
       nodes={nodes}
       title={introduction.value!.view.tableTitle!}
       legend=""
+      empty=""
       columns={[...new Set(nodes.flatMap(({ table }) => table?.cells.map(([column]) => column) ?? []))]}
       heading={(column) => column}
       summary={({ table }) => table?.summary}

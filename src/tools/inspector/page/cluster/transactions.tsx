@@ -10,27 +10,32 @@ import {
   RECORD_PHASES,
 } from '../timeline/transactions.ts';
 import { Chip, NodeTable, type ShownNode, type TableProps } from './node-table.tsx';
+import { useTransactionTexts } from './transaction-texts.ts';
 
 const COLUMNS_MAX = 3;
 
 /** The nodes forget a transaction when it ends, so its states come from the timeline, and only its records from the sample. */
 export function Transactions({ nodes, at }: TableProps) {
-  const { transactionRoles = [] } = introduction.value!.view;
+  const { world, view } = introduction.value!;
+  const { transactionRoles = [] } = view;
   const sampled = nodes.flatMap(({ transactions }) => transactions?.transactions ?? []);
   const ids = new Set(sampled.flatMap(({ id, records }) => (records.length > 0 ? id : [])));
   for (const { role, key, changes } of timeline.actors.values())
     if (transactionRoles.includes(role) && changes[0]!.at < at) ids.add(Number(key));
+  const columns = [...ids].sort((a, b) => a - b).slice(-COLUMNS_MAX);
+  const textOf = useTransactionTexts(columns, nodes, at);
   return (
     <NodeTable
       nodes={nodes}
       title="Nodes"
       legend="A transaction commits only if all followers vote yes. A follower that is READY may not decide by itself. Finished transactions leave the journals."
-      columns={[...ids].sort((a, b) => a - b).slice(-COLUMNS_MAX)}
-      heading={(id) =>
-        [`transaction ${formatId(id)}`, sampled.find((one) => one.id === id && one.text)?.text ?? []]
-          .flat()
-          .join(': ')
+      empty={
+        world === 'threads'
+          ? 'No transaction has run while this page was open.'
+          : 'No transaction has run yet.'
       }
+      columns={columns}
+      heading={(id) => [`transaction ${formatId(id)}`, textOf(id) ?? []].flat().join(': ')}
       summary={({ transactions }) =>
         transactions?.stored.length ? `stores ${transactions.stored.join(', ')}` : ''
       }

@@ -10,10 +10,11 @@ import {
   keyText,
   promptLine,
   role,
+  timeline,
 } from '../state.ts';
 import { colourOf, focusedActor, isUserMachine } from '../timeline/lanes.ts';
 import type { ActorTrack } from '../timeline/timeline.ts';
-import { useLook } from '../use-look.ts';
+import { useLooking, whyUnknown } from '../use-look.ts';
 import { ContextTree } from './context-tree.tsx';
 
 /** The maximum number of actors suggested in the search field. */
@@ -24,9 +25,11 @@ const OFFERED_MAX = 200;
  */
 export function ActorPanel() {
   const { track, change, isFinished } = focusedActor.value ?? {};
-  const answer = useLook(track && { address: track.address as `${string}/${string}` });
+  const { result: answer = {}, isLoading } = useLooking(
+    track && { address: track.address as `${string}/${string}` },
+  );
   const view = track && answer[track.node]?.[0];
-  const before = usePreviousContext(view?.context, track?.address);
+  const before = usePreviousContext(view?.context, `${timeline.cuts} ${track?.address}`);
   useEffect(() => {
     // Pin the focus. Otherwise it would jump to whichever actor changed last.
     if (track !== undefined && isUserMachine()) chooseActor(track);
@@ -51,16 +54,19 @@ export function ActorPanel() {
         <Events track={track} value={change.after} />
       ) : null}
       {view === undefined ? (
-        <p class="hint">
-          {isFinished
-            ? 'This actor has finished. To see its context, go back in time.'
-            : 'The context at this time is not available.'}
-        </p>
+        <p class="hint">{isLoading ? '…' : whyNoContext(isFinished === true)}</p>
       ) : (
-        <ContextTree address={track.address} context={view.context} before={before} />
+        <ContextTree key={track.address} address={track.address} context={view.context} before={before} />
       )}
     </>
   );
+}
+
+function whyNoContext(isFinished: boolean): string {
+  if (!isFinished) return whyUnknown('The context');
+  return introduction.value!.world === 'threads'
+    ? 'This actor has finished, and a live system does not keep its context. A simulation does.'
+    : 'This actor has finished. To see its context, go back in time.';
 }
 
 /** Returns the most recent context of the actor that differs from the current one. */

@@ -1,71 +1,86 @@
-import type { ActorView } from '../../../../../actors/core/inspection/views.ts';
-import type { ContentView } from '../../protocol-views.ts';
+import { useState } from 'preact/hooks';
+import { DATA_ROWS, type DataComparison, type DataRow } from '../../samples/samples.ts';
 import { nodeColour } from '../colours.ts';
-import { introduction, nodes } from '../state.ts';
-import { useLook } from '../use-look.ts';
+import { compare } from '../connection.ts';
+import { useAtMoment, whyUnknown } from '../use-look.ts';
 
-/** Shows replicated data. If the nodes disagree on an entry, shows the value of each node. */
+const COUNT = new Intl.NumberFormat('en-US');
+const LIST = new Intl.ListFormat('en-GB');
+
+/** Shows replicated data. The keys on which the nodes disagree come first, with the value of each node. */
 export function ContentsPanel() {
-  return (
-    <>
-      {introduction.value!.view.contents.map((content) => (
-        <Content key={content.title} content={content} />
-      ))}
-    </>
+  const [offset, setOffset] = useState(0);
+  const { result, isLoading, isOutdated } = useAtMoment(
+    (when, signal) => compare({ ...when, offset }, signal),
+    String(offset),
   );
-}
-
-function Content({ content }: { readonly content: ContentView }) {
-  const { title, role, path } = content;
-  const answer = useLook({ roles: [role], path, depth: 8, tails: true });
-  const running = nodes.value.filter(({ node, isUp }) => isUp && answer[node]?.[0] !== undefined);
-  const byNode = new Map(running.map(({ node }) => [node, entriesOf(answer[node]![0]!)]));
-  const keys = [...new Set([...byNode.values()].flatMap((entries) => [...entries.keys()]))];
+  if (isLoading) return <p class="hint">Comparing the data…</p>;
+  if (!result) return <p class="hint">{whyUnknown('The data')}</p>;
+  const { nodes, keys, rows } = result;
   return (
-    <>
-      <h2>{title}</h2>
-      {keys.length === 0 ? <p class="hint">No data yet. Try: set colour blue</p> : null}
+    <section aria-label="Data" aria-busy={isOutdated}>
+      <p class="hint">{summaryOf(result)}</p>
+      {keys <= DATA_ROWS && offset === 0 ? null : (
+        <div class="actions">
+          <button type="button" disabled={offset === 0} onClick={() => setOffset(offset - DATA_ROWS)}>
+            Previous keys
+          </button>
+          <button
+            type="button"
+            disabled={offset + DATA_ROWS >= keys}
+            onClick={() => setOffset(offset + DATA_ROWS)}
+          >
+            Next keys
+          </button>
+          <span>from {COUNT.format(offset + 1)}</span>
+        </div>
+      )}
       <table class="contents">
         <tbody>
-          {keys.map((key) => {
-            const values = [...byNode].map(([node, entries]) => ({ node, value: entries.get(key) }));
-            const isSame = values.every(({ value }) => value === values[0]!.value);
-            return (
-              <tr key={key} class={isSame ? '' : 'differs'}>
-                <th scope="row">{key}</th>
-                <td>
-                  {isSame
-                    ? values[0]!.value
-                    : values.map(({ node, value }) => (
-                        <span key={node} style={{ '--c': nodeColour(node) }}>
-                          <b class="who">{node}</b> {value ?? '–'}
-                        </span>
-                      ))}
-                </td>
-              </tr>
-            );
-          })}
+          {rows.map((row) => (
+            <Row key={row.key} row={row} nodes={nodes} />
+          ))}
         </tbody>
       </table>
-    </>
+    </section>
   );
 }
 
-/** Returns the entries of a node, formatted for display. */
-function entriesOf({ context }: ActorView): ReadonlyMap<string, string> {
-  // The data is either nested by application or flat.
-  const found = new Map<string, string>();
-  for (const [name, value] of Object.entries((context ?? {}) as object)) {
-    if (typeof value !== 'object' || value === null) found.set(name, textOf(value));
-    else for (const [key, inner] of Object.entries(value)) found.set(`${name} ${key}`, textOf(inner));
-  }
-  return found;
+function summaryOf({ nodes, unknown, keys, differences }: DataComparison): string {
+  const named = (names: readonly string[]): string =>
+    `node${names.length === 1 ? '' : 's'} ${LIST.format(names)}`;
+  const missing =
+    unknown.length === 0
+      ? ''
+      : ` The data of ${named(unknown)} is unknown, because only a running node shows it.`;
+  if (nodes.length === 0) return missing.trim() || 'No node keeps data.';
+  if (keys === 0) return `No data on ${named(nodes)}.${missing}`;
+  const total = `${COUNT.format(keys)} key${keys === 1 ? '' : 's'}`;
+  if (differences === 0) return `${total}${nodes.length > 1 ? ', equal' : ''} on ${named(nodes)}.${missing}`;
+  return `${COUNT.format(differences)} of ${total} ${differences === 1 ? 'differs' : 'differ'} among ${named(nodes)}.${missing}`;
 }
 
-function textOf(value: unknown): string {
-  if (typeof value === 'string') return value;
-  const text = JSON.stringify(value)
-    .replace(/["[\]{}]/g, '')
-    .replaceAll(',', ' ');
-  return text.length > 80 ? `${text.slice(0, 79)}…` : text;
+function Row({ row: { key, values }, nodes }: { readonly row: DataRow; readonly nodes: readonly string[] }) {
+  return (
+    <tr class={values.length > 1 ? 'differs' : ''}>
+      <th scope="row">
+        <div class="clipped" title={key}>
+          {key}
+        </div>
+      </th>
+      <td>
+        {values.map((value, index) => (
+          <div
+            key={nodes[index]}
+            class="clipped"
+            title={value ?? 'no value'}
+            style={{ '--c': nodeColour(nodes[index]!) }}
+          >
+            {values.length > 1 ? <b class="who">{nodes[index]} </b> : null}
+            {value ?? <i>no value</i>}
+          </div>
+        ))}
+      </td>
+    </tr>
+  );
 }

@@ -1,4 +1,5 @@
-import { introduction, mainTypeOf, moment, nodes, order, timeline, version } from '../state.ts';
+import { order } from '../orders.ts';
+import { introduction, mainTypeOf, moment, nodes, timeline, version } from '../state.ts';
 
 const SHOWN_MAX = 12;
 

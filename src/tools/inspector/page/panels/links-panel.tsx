@@ -1,11 +1,13 @@
 import { signal } from '@preact/signals';
+import type { LinkOrder } from '../../messages.ts';
 import { nodeColour } from '../colours.ts';
 import { features } from '../features.ts';
-import { moment, nodes, order, timeline, version } from '../state.ts';
+import { order } from '../orders.ts';
+import { hint, moment, nodes, timeline, version } from '../state.ts';
 import { CLIENTS } from '../timeline/lanes.ts';
 import { InFlight } from './in-flight.tsx';
 
-const [WIDTH, HEIGHT, RADIUS] = [256, 200, 74];
+const [WIDTH, HEIGHT, RADIUS] = [256, 150, 58];
 const LOSS = 0.3;
 
 /** The selection is either one link, or the nodes on one side of a partition (`side`). */
@@ -29,11 +31,10 @@ export function LinksPanel() {
   const links = positions.flatMap((one, index) =>
     positions.slice(index + 1).map((other) => [one, other] as const),
   );
-  const broken = links.filter(([a, b]) => stateOf(a.node, b.node) !== 'connected');
-  const unreached = nodes.value.filter(({ node }) => stateOf(CLIENTS, node) === 'cut');
-  const change = (ends: readonly (readonly [string, string])[], to: LinkState) => {
-    for (const [a, b] of ends) changeLink(a, b, to);
-  };
+  const broken = [
+    ...links.map(([a, b]) => [a.node, b.node] as const),
+    ...nodes.value.map(({ node }) => [CLIENTS, node] as const),
+  ].filter(([a, b]) => stateOf(a, b) !== 'connected');
   const crossing = links
     .filter(([a, b]) => side.value.includes(a.node) !== side.value.includes(b.node))
     .map(([a, b]) => [a.node, b.node] as const);
@@ -52,62 +53,58 @@ export function LinksPanel() {
   if (isReadOnly) return <div inert>{ring}</div>;
   return (
     <>
+      <div class="link-actions">
+        {chosenLink.value === undefined && side.value.length === 0 ? (
+          <p class="hint">Select a link, or the nodes on one side of a partition.</p>
+        ) : null}
+        {a !== undefined && b !== undefined ? (
+          <div class="actions">
+            <b>
+              {a}–{b}
+            </b>
+            <button type="button" onClick={() => change(`disconnect ${a} ${b}`, [[a, b]], 'cut')}>
+              Cut
+            </button>
+            <button type="button" onClick={() => change(`${a}–${b} drops ${LOSS * 100}%`, [[a, b]], 'lossy')}>
+              Drop {LOSS * 100}%
+            </button>
+            <button type="button" onClick={() => change(`connect ${a} ${b}`, [[a, b]], 'connected')}>
+              Heal
+            </button>
+          </div>
+        ) : null}
+        {side.value.length > 0 && crossing.length > 0 ? (
+          <div class="actions">
+            <b>{side.value.join(', ')}</b>
+            <button
+              type="button"
+              onClick={() => change(`partition ${side.value.join(', ')} from the others`, crossing, 'cut')}
+            >
+              Partition from the others
+            </button>
+            <button
+              type="button"
+              onClick={() =>
+                change(
+                  `the links of ${side.value.join(', ')} to the others drop ${LOSS * 100}%`,
+                  crossing,
+                  'lossy',
+                )
+              }
+            >
+              Drop {LOSS * 100}%
+            </button>
+          </div>
+        ) : null}
+        {broken.length === 0 ? null : (
+          <div class="actions">
+            <button type="button" onClick={() => change('heal all links', broken, 'connected')}>
+              Heal all links
+            </button>
+          </div>
+        )}
+      </div>
       {ring}
-      {a !== undefined && b !== undefined ? (
-        <div class="actions">
-          <b>
-            {a}–{b}
-          </b>
-          <button type="button" onClick={() => change([[a, b]], 'cut')}>
-            Cut
-          </button>
-          <button type="button" onClick={() => change([[a, b]], 'lossy')}>
-            Drop {LOSS * 100}%
-          </button>
-          <button type="button" onClick={() => change([[a, b]], 'connected')}>
-            Heal
-          </button>
-        </div>
-      ) : null}
-      {side.value.length > 0 && crossing.length > 0 ? (
-        <div class="actions">
-          <b>{side.value.join(', ')}</b>
-          <button type="button" onClick={() => change(crossing, 'cut')}>
-            Partition from the others
-          </button>
-          <button type="button" onClick={() => change(crossing, 'lossy')}>
-            Drop {LOSS * 100}%
-          </button>
-        </div>
-      ) : null}
-      {broken.length > 0 ? (
-        <div class="actions">
-          <button
-            type="button"
-            onClick={() =>
-              change(
-                broken.map(([one, other]) => [one.node, other.node]),
-                'connected',
-              )
-            }
-          >
-            Heal all links
-          </button>
-        </div>
-      ) : null}
-      {unreached.length > 0 ? (
-        <div class="actions">
-          <button
-            type="button"
-            onClick={() => {
-              for (const { node } of unreached) void order({ do: 'connect', a: CLIENTS, b: node });
-            }}
-          >
-            Reconnect the clients
-          </button>
-        </div>
-      ) : null}
-      <p class="hint">Select a link, or the nodes on one side of a partition.</p>
       <InFlight />
     </>
   );
@@ -121,11 +118,20 @@ function stateOf(a: string, b: string): LinkState {
   return both.some(({ lossProbability }) => lossProbability > 0) ? 'lossy' : 'connected';
 }
 
-function changeLink(a: string, b: string, to: LinkState): void {
-  const from = stateOf(a, b);
-  if (from === to) return;
-  if ((from === 'cut') !== (to === 'cut')) void order({ do: to === 'cut' ? 'disconnect' : 'connect', a, b });
-  if (to !== 'cut') void order({ do: 'degrade', a, b, lossProbability: to === 'lossy' ? LOSS : 0 });
+/** Sends one order, so that all links change at the moment that is shown. */
+function change(name: string, ends: readonly (readonly [string, string])[], to: LinkState): void {
+  const links = ends.flatMap(([a, b]): LinkOrder[] => {
+    const both = [timeline.linkAt(a, b, moment.value), timeline.linkAt(b, a, moment.value)];
+    const connected = to !== 'cut';
+    const lossProbability = to === 'lossy' ? LOSS : 0;
+    const changes = {
+      ...(both.some((link) => link.connected !== connected) && { connected }),
+      ...(connected && both.some((link) => link.lossProbability !== lossProbability) && { lossProbability }),
+    };
+    return Object.keys(changes).length === 0 ? [] : [{ a, b, ...changes }];
+  });
+  if (links.length > 0) void order({ do: 'links', links, name });
+  else hint.value = 'Nothing has changed, because the links were already so';
 }
 
 function Link({ one, other }: { readonly one: NodePosition; readonly other: NodePosition }) {

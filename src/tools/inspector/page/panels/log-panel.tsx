@@ -19,6 +19,8 @@ const [LINES_MAX, RECORDS_MAX] = [150, 30_000];
 const SCOPES = { machine: 'This view', all: 'All machines', messages: 'With messages' } as const;
 type Scope = keyof typeof SCOPES;
 
+const EARLIER = 'when the page was opened';
+
 const scope = signal<Scope>('machine');
 const filter = signal('');
 
@@ -109,20 +111,29 @@ function lineOf(at: number, record: HistoryRecord): LogLine | undefined {
   const { atMs, event: kind } = record;
   const line = (node: string, text: string, detail = ''): LogLine => ({ at, atMs, node, text, detail, kind });
   if (record.event === 'state') {
-    const [, ofRole = '', ...key] = record.actor.split('/');
-    if (scope.value === 'machine' && !isShownRole(ofRole)) return undefined;
-    // The last state of a scout or a transaction already says that it has finished.
-    if (scope.value === 'machine' && isClusterShown.value && record.after === null) return undefined;
-    const chart = introduction.value?.charts[ofRole];
-    if (chart === undefined) return undefined;
-    const text = changeInWords(chart, record);
-    const isObvious = ofRole === role.value && !isClusterShown.value;
-    const name = (isObvious ? keyText : actorName)({ role: ofRole, key: key.join('/') });
-    return line(record.node, name === '' ? text : `${name}: ${text}`, eventInWords(record.on));
+    const text = changeOf(record);
+    if (text === undefined) return undefined;
+    return line(record.node, text, record.isEarlier ? EARLIER : eventInWords(record.on));
   }
+  if (record.isEarlier && 'node' in record)
+    return line(record.node, record.event === 'start' ? 'is up' : 'is down', EARLIER);
   const isMessage = 'messages' in record;
   if (isMessage && scope.value !== 'messages') return undefined;
   const text = describeEvent(record);
   if (text === undefined) return undefined;
   return line('node' in record ? record.node : isMessage ? record.from : '', text);
+}
+
+/** @returns undefined if the log does not show this change of state. */
+function changeOf(record: Extract<HistoryRecord, { event: 'state' }>): string | undefined {
+  const [, ofRole = '', ...key] = record.actor.split('/');
+  if (scope.value === 'machine' && !isShownRole(ofRole)) return undefined;
+  // The last state of a scout or a transaction already says that it has finished.
+  if (scope.value === 'machine' && isClusterShown.value && record.after === null) return undefined;
+  const chart = introduction.value?.charts[ofRole];
+  if (chart === undefined) return undefined;
+  const text = changeInWords(chart, record);
+  const isObvious = ofRole === role.value && !isClusterShown.value;
+  const name = (isObvious ? keyText : actorName)({ role: ofRole, key: key.join('/') });
+  return name === '' ? text : `${name}: ${text}`;
 }

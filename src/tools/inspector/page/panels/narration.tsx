@@ -1,5 +1,6 @@
 import { features } from '../features.ts';
-import { introduction, moment, order, timeline, version } from '../state.ts';
+import { order } from '../orders.ts';
+import { introduction, moment, timeline, version } from '../state.ts';
 import { goTo } from '../timeline/clock.ts';
 
 /** Shows the comment of a script that belongs to the selected moment, and moves through the script. */
@@ -10,13 +11,23 @@ export function Narration() {
     .filter((remark) => remark.event === 'narration')
     .filter(({ at }) => at < moment.value);
   const { phase = 'playing', paragraphs = [] } = earlier.at(-1) ?? {};
-  const previous = earlier.findLast((remark) => remark.phase === 'waiting' && remark !== earlier.at(-1));
+  const previous = earlier.findLast(
+    (remark) => remark.phase === 'waiting' && timeline.betweenSteps(remark.at + 1) < moment.value,
+  );
   const hasEnded = phase === 'finished' || phase === 'interrupted';
   return (
     <div class="narration">
       <div class="actions">
         <button type="button" onClick={() => goTo((previous?.at ?? timeline.first) + 1)}>
           Back
+        </button>
+        <button
+          type="button"
+          title="Start over"
+          aria-label="Start over"
+          onClick={() => void order({ do: 'rewind', to: timeline.first })}
+        >
+          ↺
         </button>
         <button type="button" disabled={hasEnded} onClick={() => void order({ do: 'command' })}>
           One command
@@ -42,10 +53,15 @@ export function Narration() {
 
 /** Lists the lessons. Each has a simulation of its own, so the inspected system is not affected. */
 export function Lessons() {
-  const { lessons = [] } = features.value;
+  const { lessons = [], homeUrl } = features.value;
   if (lessons.length === 0) return null;
   return (
     <>
+      {homeUrl === undefined ? null : (
+        <a class="plain-button" href={homeUrl}>
+          Leave the lesson
+        </a>
+      )}
       <button type="button" class="plain-button" popovertarget="lessons">
         Lessons
       </button>

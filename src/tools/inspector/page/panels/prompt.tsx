@@ -1,29 +1,41 @@
 import { useState } from 'preact/hooks';
-import type { HistoryRecord } from '../../messages.ts';
-import { introduction, isPlaying, moment, order, promptLine, timeline, version } from '../state.ts';
+import type { Answer, HistoryRecord } from '../../messages.ts';
+import { order } from '../orders.ts';
+import {
+  aside,
+  introduction,
+  isConnected,
+  isPlaying,
+  moment,
+  past,
+  promptLine,
+  timeline,
+  version,
+} from '../state.ts';
 import { alignmentOf } from '../words.ts';
 
 /** A prompt for the commands of the `synod start` shell, with the outcome of the last command. */
 export function Prompt() {
   const { prompt } = introduction.value!;
   const [commandHistory, setCommandHistory] = useState<readonly string[]>([]);
-  version.value;
+  /** How far the arrow keys have gone back in that history. */
+  const [back, setBack] = useState(0);
   const [name = ''] = promptLine.value.trimStart().split(' ');
   const known = prompt.find((command) => command.name === name);
   const send = (event: Event) => {
     event.preventDefault();
     if (promptLine.value.trim() === '') return;
     setCommandHistory([...commandHistory.slice(-50), promptLine.value]);
-    void order({ do: 'prompt', line: promptLine.value });
+    void order({ do: 'prompt', line: promptLine.value, tab: tabId() });
+    setBack(0);
     promptLine.value = '';
   };
   const recall = (event: KeyboardEvent) => {
-    if (event.key !== 'ArrowUp' || commandHistory.length === 0) return;
+    const by = { ArrowUp: 1, ArrowDown: -1 }[event.key];
+    if (by === undefined || back + by < 0 || back + by > commandHistory.length) return;
     event.preventDefault();
-    promptLine.value =
-      commandHistory[
-        (commandHistory.lastIndexOf(promptLine.value) + commandHistory.length - 1) % commandHistory.length
-      ] ?? '';
+    setBack(back + by);
+    promptLine.value = commandHistory[commandHistory.length - back - by] ?? '';
   };
   return (
     <form class="prompt" onSubmit={send}>
@@ -35,6 +47,7 @@ export function Prompt() {
           .slice(0, 4)
           .map((command) => command.name)
           .join(', ')}…`}
+        disabled={!isConnected.value}
         autocomplete="off"
         spellcheck={false}
         value={promptLine.value}
@@ -59,8 +72,19 @@ export function Prompt() {
   );
 }
 
+/** Identifies this tab across reloads. */
+function tabId(): string {
+  sessionStorage.synodTab ??= Math.random().toString(36).slice(2);
+  return sessionStorage.synodTab;
+}
+
 /** The last command before the moment, and its outcome. */
 function Outcome() {
+  version.value;
+  const shown = aside.value;
+  // While the system runs, an answer stays until the next command.
+  if (shown?.remarks === timeline.remarks.length && (shown.moment === moment.value || isPlaying.value))
+    return <Output line={shown.line} text={shown.text || 'done'} failed={shown.failed} />;
   const seen: readonly HistoryRecord[] = timeline.remarks.filter(({ at }) => at < moment.value);
   const lastOrder = seen.findLast((record): record is OrderRecord<'order'> => record.event === 'order');
   if (lastOrder === undefined) return null;
@@ -68,13 +92,20 @@ function Outcome() {
     (record): record is OrderRecord<'outcome'> =>
       record.event === 'outcome' && record.order === lastOrder.order,
   );
-  const pending = isPlaying.value ? 'pending' : 'pending: waiting for time to advance';
+  const text = outcome === undefined ? pendingText() : outcome.text || 'done';
+  return <Output line={lastOrder.text} text={text} failed={outcome?.failed === true} />;
+}
+
+function pendingText(): string {
+  if (!isConnected.value) return 'unknown, because the inspector has stopped';
+  return isPlaying.value || past.value !== undefined ? 'pending' : 'pending: press ▶ to let time pass';
+}
+
+function Output({ line, text, failed }: Answer & { readonly line: string }) {
   return (
-    <output class={outcome?.failed ? 'failed' : ''}>
-      <b>{lastOrder.text}</b>
-      <pre class={alignmentOf(outcome?.text ?? '')}>
-        {outcome === undefined ? pending : outcome.text || 'done'}
-      </pre>
+    <output class={failed ? 'failed' : ''}>
+      <b>{line}</b>
+      <pre class={alignmentOf(text)}>{text}</pre>
     </output>
   );
 }

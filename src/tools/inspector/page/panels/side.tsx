@@ -1,5 +1,5 @@
-import { signal } from '@preact/signals';
 import { features } from '../features.ts';
+import { changeRoute, route } from '../route.ts';
 import { introduction } from '../state.ts';
 import { isUserMachine } from '../timeline/lanes.ts';
 import { alignmentOf } from '../words.ts';
@@ -18,17 +18,16 @@ const PANELS = {
 } as const;
 type PanelName = keyof typeof PANELS;
 
-const shown = signal<PanelName>('Changes');
-
 /** The tabbed sidebar next to the chart. */
 export function Side() {
   const { world, view, prompt, violation } = introduction.value!;
   const names = (Object.keys(PANELS) as PanelName[]).filter(
     (name) =>
-      (name !== 'Data' || view.contents.length > 0) &&
+      (name !== 'Data' || view.data !== undefined) &&
       (name !== 'Links' || (world !== 'recorded' && view.roles.length > 0)),
   );
-  const Panel = PANELS[shown.value];
+  const shown = names.find((name) => name === route.value.panel) ?? 'Changes';
+  const Panel = PANELS[shown];
   return (
     <aside>
       <Narration />
@@ -37,18 +36,16 @@ export function Side() {
           <button
             key={name}
             type="button"
-            class={name === shown.value ? 'shown' : ''}
-            aria-pressed={name === shown.value}
-            onClick={() => {
-              shown.value = name;
-            }}
+            class={name === shown ? 'shown' : ''}
+            aria-pressed={name === shown}
+            onClick={() => changeRoute({ panel: name })}
           >
             {name}
           </button>
         ))}
       </nav>
       {violation === undefined ? null : (
-        <details class="violation" open={violation.occurredMs !== undefined}>
+        <details class="violation" open>
           <summary>Violated: {violation.invariant}</summary>
           <div>
             {violation.message.split('\n\n').map((part) => (

@@ -1,6 +1,6 @@
 import { effect } from '@preact/signals';
 import type { ChartState } from '../../../../../actors/core/inspection/chart.ts';
-import { introduction, moment, timeline, version } from '../state.ts';
+import { introduction, isConnected, moment, timeline, version } from '../state.ts';
 import type { ActorTrack } from '../timeline/timeline.ts';
 import type { StatelyLink } from './stately-link.ts';
 
@@ -26,6 +26,7 @@ export function followTimeline(link: StatelyLink): () => void {
   };
   const stop = effect(() => {
     version.value;
+    if (!isConnected.value) return link.stopAll();
     const isFollowed = moment.value - sentMoment <= FOLLOWED_RECORDS_MAX;
     for (let at = sentMoment; isFollowed && at < moment.value; at++) {
       const record = timeline.records[at - timeline.first];

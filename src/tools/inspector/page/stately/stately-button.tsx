@@ -18,12 +18,21 @@ export function StatelyButton({ follow }: { readonly follow: Follow }) {
         receiver.current !== null && message.source === receiver.current && message.origin === origin;
       if (!isFromReceiver || message.data?.type !== '@statelyai.connected') return;
       stop?.();
-      stop = follow(new StatelyLink(receiver.current!, origin));
+      const link = new StatelyLink(receiver.current!, origin);
+      const stopFollowing = follow(link);
+      stop = () => {
+        stop = undefined;
+        stopFollowing();
+        link.stopAll();
+      };
     };
+    const end = (): void => stop?.();
     addEventListener('message', connect);
+    addEventListener('pagehide', end);
     return () => {
-      stop?.();
+      end();
       removeEventListener('message', connect);
+      removeEventListener('pagehide', end);
     };
   }, [statelyUrl]);
   if (statelyUrl === undefined) return null;

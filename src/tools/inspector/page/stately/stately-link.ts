@@ -68,6 +68,11 @@ export class StatelyLink {
     this.#inspector.snapshot(sessionId, snapshot, { event: { type: on } });
   }
 
+  /** Reports all actors as stopped, so that Stately's page does not show old states as current. */
+  stopAll(): void {
+    for (const id of this.ids) this.stop(id);
+  }
+
   stop(id: string): void {
     const known = this.#actors.get(id);
     if (known === undefined) return;

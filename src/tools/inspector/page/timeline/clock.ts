@@ -1,8 +1,8 @@
+import { order } from '../orders.ts';
 import {
   introduction,
   isPlaying,
   isReplaying,
-  order,
   past,
   role,
   speed,
@@ -37,15 +37,18 @@ export function pause(): void {
 
 export function changeSpeed(to: number): void {
   speed.value = to;
-  if (isSimulated() && systemClock.value.speed > 0) void order({ do: 'play', speed: to });
+  if (isSimulated() && systemClock.value.speed > 0 && past.value === undefined)
+    void order({ do: 'play', speed: to });
 }
 
 /** Selects a moment. Selecting the last moment returns to the present. */
 export function goTo(moment: number): void {
   isReplaying.value = false;
-  if (isSimulated() && systemClock.value.speed > 0) void order({ do: 'play', speed: 0 });
-  const isNow = moment >= timeline.end && introduction.value?.world !== 'recorded';
-  past.value = isNow ? undefined : Math.max(timeline.first + 1, Math.min(moment, timeline.end));
+  if (isSimulated() && systemClock.value.speed > 0 && past.value === undefined)
+    void order({ do: 'play', speed: 0 });
+  const selected = timeline.betweenSteps(Math.max(timeline.first + 1, Math.min(moment, timeline.end)));
+  const isNow = selected >= timeline.end && introduction.value?.world !== 'recorded';
+  past.value = isNow ? undefined : selected;
 }
 
 export function goToNow(): void {
@@ -54,14 +57,14 @@ export function goToNow(): void {
 
 export function step(by: 1 | -1): void {
   const now = past.value ?? timeline.end;
-  if (by < 0 || now < timeline.end) goTo(now + by);
+  if (by < 0 || now < timeline.end) goTo(timeline.betweenSteps(now + by, by));
   else if (isSimulated()) void order({ do: 'step' });
 }
 
 /** Moves to the next or previous state change. */
 export function stepChange(by: 1 | -1): void {
   const now = past.value ?? timeline.end;
-  const moments = changes().map(({ at }) => at + 1);
+  const moments = changes().map(({ at }) => timeline.betweenSteps(at + 1));
   const found = by > 0 ? moments.find((at) => at > now) : moments.findLast((at) => at < now);
   if (found !== undefined) goTo(found);
   else if (by < 0) goTo(timeline.first);
@@ -88,7 +91,7 @@ function replay(): void {
     if (!isReplaying.value || past.value === undefined) return;
     shownMs += (now - last) * (introduction.value?.world === 'threads' ? 1 : speed.value);
     last = now;
-    const next = timeline.momentAt(shownMs);
+    const next = timeline.betweenSteps(Math.max(past.value, timeline.momentAt(shownMs)));
     if (next < timeline.end) {
       past.value = next;
       requestAnimationFrame(tick);

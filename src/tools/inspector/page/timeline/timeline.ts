@@ -65,6 +65,10 @@ export class Timeline {
   /** The number of the first record. */
   first = 0;
   records: HistoryRecord[] = [];
+  /** How often the run has been rewound. */
+  cuts = 0;
+  /** In a simulation, the step of each record. */
+  #steps: number[] = [];
   readonly nodes = new Map<string, NodeChange[]>();
   readonly actors = new Map<string, ActorTrack>();
   /** Keyed by `${from} ${to}`, so each direction has its own entry. */
@@ -91,11 +95,24 @@ export class Timeline {
     return this.first + countUpTo(this.records, (record) => record.atMs <= atMs);
   }
 
+  /** Returns the first moment, from this one on in a direction, at which a simulation is between two of its steps. */
+  betweenSteps(moment: number, by: 1 | -1 = 1): number {
+    let index = moment - this.first;
+    while (this.#steps[index] !== undefined && this.#steps[index] === this.#steps[index - 1]) index += by;
+    return this.first + index;
+  }
+
   /** Replaces all records from number `from` onwards. */
-  take(from: number, records: readonly HistoryRecord[], summary: readonly HistoryRecord[] | undefined): void {
+  take(
+    from: number,
+    records: readonly HistoryRecord[],
+    summary: readonly HistoryRecord[] | undefined,
+    steps: readonly number[] = [],
+  ): void {
     if (summary !== undefined) this.#clear(from);
     else if (from < this.end) this.#cut(from);
     this.#summary = summary ?? this.#summary;
+    this.#steps.push(...steps);
     for (const record of summary ?? []) this.#index(record, from - 1);
     for (const record of records) {
       this.#index(record, this.end);
@@ -126,8 +143,9 @@ export class Timeline {
   stateAt({ node, changes }: ActorTrack, moment: number): StateChange | undefined {
     const change = lastBefore(changes, moment);
     if (change === undefined || change.after === null) return undefined;
-    if (change.outlivesNode) return change;
     const nodeState = lastBefore(this.nodes.get(node) ?? [], moment);
+    const isRemoved = nodeState !== undefined && nodeState.isUp === undefined;
+    if (change.outlivesNode) return isRemoved ? undefined : change;
     return nodeState?.isUp === true && nodeState.at <= change.at ? change : undefined;
   }
 
@@ -166,6 +184,7 @@ export class Timeline {
   #clear(first: number): void {
     this.first = first;
     this.records = [];
+    this.#steps = [];
     this.messages = [];
     this.remarks = [];
     for (const all of [this.nodes, this.actors, this.links, this.#inFlight]) all.clear();
@@ -173,6 +192,7 @@ export class Timeline {
 
   #cut(end: number): void {
     this.records.length = Math.max(0, end - this.first);
+    this.#steps.splice(this.records.length);
     const cutTracks = <Track extends Change>(tracks: Map<string, { changes: Track[] } | Track[]>) => {
       for (const [name, track] of tracks) {
         const changes = Array.isArray(track) ? track : track.changes;
