@@ -136,19 +136,19 @@ export function actorName(track: Pick<ActorTrack, 'role' | 'key'>): string {
 }
 
 /** Describes the state of an actor beside its node. */
-export function nodeStateInWords({ role, changes }: ActorTrack, { at, after }: StateChange): string {
+export function nodeStateInWords(track: ActorTrack, change: StateChange): string {
+  return withInitialWord(stateInWords(introduction.value!.charts[track.role]!, change.after), track, change);
+}
+
+/** Renames the state in which an actor has been since its start. See `initialWord`. */
+export function withInitialWord(words: string, { role, changes }: ActorTrack, { at }: StateChange): string {
   const { charts, view } = introduction.value!;
-  const words = stateInWords(charts[role]!, after);
   const initial = view.initialWord;
-  if (initial === undefined) return words;
-  const start = changes.findLastIndex((change) => change.at <= at && change.before === null);
-  const hasLeft = changes.some(
-    (change, index) =>
-      index >= start &&
-      change.at <= at &&
-      !stateInWords(charts[role]!, change.after ?? after).startsWith(initial.state),
-  );
-  return hasLeft ? words : words.replace(initial.state, initial.word);
+  if (initial === undefined || !words.startsWith(initial.state)) return words;
+  const hasLeft = ({ after }: StateChange) =>
+    after !== null && !stateInWords(charts[role]!, after).startsWith(initial.state);
+  const last = changes.findLast((change) => change.at <= at && (change.before === null || hasLeft(change)));
+  return last !== undefined && hasLeft(last) ? words : words.replace(initial.state, initial.word);
 }
 
 /** Returns the actor whose state represents the node. */

@@ -148,6 +148,8 @@ describe('"Open in Stately"', () => {
       await door.send({ type: 'push', code: 'secret' });
       await until(async () => (await actorsIn(receiver)).get('door')?.value === 'open');
       expect(JSON.stringify(await receiver.evaluate('all'))).not.to.include('secret');
+      await page.reload();
+      await until(async () => (await actorsIn(receiver)).get('door')?.status === 'stopped');
       await page.close();
     }
 

@@ -10,6 +10,7 @@ import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import type { Violation } from '../../../../src/tools/simulation/violation.ts';
 import { rejectionIfAny, rejectionOf } from '../../../errors.ts';
 import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
+import { Pins, pinnedFirst } from '../../../pinned-seeds.ts';
 import { ended, Workplace } from '../../cli/synod-process.ts';
 
 const pathOf = (name: string): string => fileURLToPath(moduleBeside(`./${name}`, import.meta.url));
@@ -162,7 +163,7 @@ describe('a variant', () => {
     const { status, stdout } = await place.run([
       'explore',
       '--protocol',
-      pathOf('careless-raft'),
+      pathOf('hasty-raft'),
       '--until',
       '5m',
       '--save',
@@ -187,17 +188,20 @@ describe('a variant', () => {
   it('with quorums that intersect passes on five nodes', () =>
     checkProtocol(pathOf('flexible-paxos'), { seeds: 6 }));
 
-  it('with quorums that need not intersect is found to be unsafe', async () => {
+  it('with a planted bug in its quorums is found to be unsafe', async () => {
     const protocol = defineVariant({ name: 'v', of: 'paxos', nodes: 5, quorums: { phase1: 3, phase2: 2 } });
-    for (let seed = 1; seed <= 400; seed++) {
+    const pins = new Pins<number>('variants');
+    const name = 'quorums that need not intersect';
+    for (const seed of pinnedFirst([pins.get(name) ?? 1], 400)) {
       const violation = (await rejectionIfAny(experiment({ protocol, seed, rounds: seed }))) as
         | Violation
         | undefined;
-      if (violation !== undefined)
-        return expect(violation.invariant, `seed ${seed}`).to.be.oneOf([
-          'one batch per slot',
-          'reads are confirmed',
-        ]);
+      if (violation === undefined) continue;
+      pins.update(name, seed);
+      return expect(violation.invariant, `seed ${seed}`).to.be.oneOf([
+        'one batch per slot',
+        'reads are confirmed',
+      ]);
     }
     expect.fail('no seed has found a violation');
   });

@@ -2,7 +2,7 @@ import type { ChartState } from '../../../../../actors/core/inspection/chart.ts'
 import { countUpTo } from '../../../../../actors/support/binary-search.ts';
 import { activeStates } from '../chart/taken-transitions.ts';
 import { toneOf } from '../colours.ts';
-import { introduction, keyText, timeline } from '../state.ts';
+import { introduction, keyText, timeline, withInitialWord } from '../state.ts';
 import type { Lane } from './lanes.ts';
 import type { StripWindow } from './strip-window.ts';
 import type { ActorTrack, StateChange } from './timeline.ts';
@@ -49,7 +49,8 @@ function transactionSteps(tracks: readonly ActorTrack[], { toMs }: StripWindow):
   return steps.sort(([one], [other]) => one.at - other.at);
 }
 
-function stateSteps({ role, changes }: ActorTrack, { fromMs, toMs }: StripWindow): Step[] {
+function stateSteps(track: ActorTrack, { fromMs, toMs }: StripWindow): Step[] {
+  const { role, changes } = track;
   const chart = introduction.value!.charts[role];
   if (chart === undefined) return [];
   let around: ChartState = chart;
@@ -65,7 +66,9 @@ function stateSteps({ role, changes }: ActorTrack, { fromMs, toMs }: StripWindow
       // A machine may have no states.
       const state =
         around.states.length === 0 ? active[0] : active.find((one) => around.states.includes(one));
-      return [change, state && { name: state.key, tone: toneOf(state, around.states, chart.isHosted) }];
+      if (state === undefined) return [change, undefined];
+      const name = withInitialWord(state.key, track, change);
+      return [change, { name, tone: toneOf(state, around.states, chart.isHosted) }];
     });
 }
 

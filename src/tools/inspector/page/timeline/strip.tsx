@@ -10,6 +10,7 @@ import { StripWindow } from './strip-window.ts';
 const TIMES_HEIGHT = 22;
 const LANES_HEIGHT_MAX = 170;
 const LANE_HEIGHT_MAX = 36;
+const LANE_HEIGHT_FOR_TEXT = 22;
 /**
  * The initial visible span in milliseconds: enough for the messages of an election, or slow enough to follow
  * in real time.
@@ -22,7 +23,9 @@ export function Strip() {
   const [width, setWidth] = useState(0);
   const [view] = useState(() => new StripWindow(timeline, SPANS[introduction.value!.world]));
   const count = Math.max(1, lanes.value.length);
-  const lane = Math.min(LANE_HEIGHT_MAX, LANES_HEIGHT_MAX / count);
+  // In a low window, the Cluster view needs the room more.
+  const share = Math.max(innerHeight / 5 / count, LANE_HEIGHT_FOR_TEXT);
+  const lane = Math.min(LANE_HEIGHT_MAX, LANES_HEIGHT_MAX / count, share);
   const height = TIMES_HEIGHT + count * lane + 2;
   const show = () => {
     const { routine, algorithmRoles } = introduction.value!.view;
