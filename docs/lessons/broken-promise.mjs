@@ -14,6 +14,6 @@ export const protocol = defineVariant({
       },
     },
   },
-  // This invariant would stop each run at the broken promise, before any harm is done.
-  invariants: { 'promises are monotonic': false },
+  // These invariants would stop a run at the broken promise, before any harm is done.
+  invariants: { 'promises are monotonic': false, 'reads are confirmed': false },
 });

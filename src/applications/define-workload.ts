@@ -59,10 +59,16 @@ const DEFINITION = required(
  * @throws BadOptionError if an argument is invalid.
  * @example
  * ```ts
- * export const workload = defineWorkload(counters, {
- *   operations: [(random) => ({ type: 'add', counter: 'visits', amount: random.integer(1, 9) })],
- *   queries: [{ type: 'total', counter: 'visits' }],
- *   invariants: { 'the total is positive': (state) => state.get('visits') > 0 },
+ * const counter = defineApplication<{ total: number }>()({
+ *   name: 'counter',
+ *   module: import.meta.url,
+ *   version: '1',
+ *   operations: { add: ({ by }: { by: number }, state) => state.put('total', (state.get('total') ?? 0) + by) },
+ *   queries: {},
+ * });
+ * export const workload = defineWorkload(counter, {
+ *   operations: [(random) => ({ type: 'add', by: random.integer(1, 9) })],
+ *   invariants: { 'the total is positive': (state) => state.get('total') > 0 },
  * });
  * ```
  */

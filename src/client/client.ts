@@ -305,7 +305,10 @@ export class Client extends BaseClient {
    *
    * @throws GivenUpError from the iterator, if `options.signal` is aborted.
    * @example
-   * for await (const event of client.watch<number>(counters, 'visits/')) console.log(event);
+   * ```ts
+   * const client = await cluster.client();
+   * for await (const event of client.watch(kv, 'visits/')) console.log(event);
+   * ```
    */
   watch<Value = unknown>(
     application: Pick<Application, 'name'>,

@@ -84,9 +84,9 @@ const OPTIONS = optionsOf<LockOptions>({ value: LOCK_VALUE, leaseMs: LEASE_MS, s
  *
  * @example
  * ```ts
- * const locks = openLocks(await member.client());
+ * const locks = openLocks(await cluster.client());
  * await using lock = await locks.acquire('import');
- * await importFiles({ signal: lock.signal, fence: lock.token });
+ * await fetch(`https://files.example/import?fence=${lock.token}`, { signal: lock.signal });
  * ```
  */
 export function openLocks<Value = unknown>(client: Client): Locks<Value> {

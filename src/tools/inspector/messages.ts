@@ -85,6 +85,7 @@ export interface ClockStatus {
 /** An event that the server streams to the page. */
 export type ServerEvent =
   | { readonly event: 'introduction'; readonly introduction: Introduction }
+  | { readonly event: 'charts'; readonly charts: Introduction['charts'] }
   /**
    * These records replace the page's records from number `from` onwards. If `summary` is set, the page
    * discards all its records and starts from the state that the summary describes.

@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http';
-import type { ServerEvent } from './messages.ts';
+import { roleOf } from '../../../actors/core/address.ts';
+import type { HistoryRecord, ServerEvent } from './messages.ts';
 import type { ProtocolView } from './protocol-views.ts';
 import type { Session } from './sessions/session.ts';
 
@@ -24,6 +25,8 @@ export class PageStream {
   #sentMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #hasRoom = true;
+  /** The roles whose charts have been sent or requested. */
+  readonly #roles = new Set<string>();
 
   constructor(response: ServerResponse, session: Session) {
     this.#response = response;
@@ -44,6 +47,7 @@ export class PageStream {
     // The page may have left the timeline in the meantime, and nothing would clear the timer.
     if (this.#response.writableEnded) return;
     this.#send({ event: 'introduction', introduction });
+    for (const role of Object.keys(introduction.charts)) this.#roles.add(role);
     this.#timer =
       introduction.world === 'threads'
         ? setInterval(() => this.#isIdle(introduction.view) || this.#sendUpdates(), LIVE_INTERVALS.busyMs)
@@ -66,6 +70,17 @@ export class PageStream {
       .every((record) => 'messages' in record && record.messages.every((type) => routine.includes(type)));
   }
 
+  /** A node that was down when the page opened has supplied no charts. */
+  #sendNewCharts(records: readonly HistoryRecord[]): void {
+    const { size } = this.#roles;
+    for (const record of records) if (record.event === 'state') this.#roles.add(roleOf(record.actor));
+    if (this.#roles.size === size) return;
+    this.#session.introduce().then(
+      ({ charts }) => this.#response.writableEnded || this.#send({ event: 'charts', charts }),
+      () => {},
+    );
+  }
+
   #sendUpdates(): void {
     this.#sentMs = performance.now();
     const { history, clock } = this.#session;
@@ -78,6 +93,7 @@ export class PageStream {
       const records = history.from(from, RECORDS_PER_EVENT);
       this.#next = from + records.length;
       this.#cuts = history.cuts;
+      this.#sendNewCharts(records);
       const steps = records.map((_, index) => history.markOf(from + index)!);
       const isLast = this.#next === history.end;
       this.#send({

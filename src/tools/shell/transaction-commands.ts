@@ -229,9 +229,9 @@ function requireLeader(cluster: Session['cluster'], what: string): void {
 
 function describeCrash(id: number, cluster: Session['cluster']): string {
   if (!cluster.canDecide()) {
-    return cluster.coordinator === 'single'
-      ? 'the leader is down: nothing can be committed, and undecided transactions are blocked'
-      : 'no majority is up: nothing can be committed, and undecided transactions are blocked';
+    const cause = cluster.coordinator === 'single' ? 'the leader is down' : 'no majority is up';
+    const subject = cluster.coordinator === 'single' && id === LEADER ? '' : `node ${id} is down, and `;
+    return `${subject}${cause}: nothing can be committed, and undecided transactions are blocked`;
   }
   return id === LEADER
     ? `node ${id} is down; it does not vote, so transactions can still commit`

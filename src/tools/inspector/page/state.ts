@@ -96,9 +96,11 @@ export const actors = computed(() => {
   const latest = timeline.latestOf(role.value, moment.value);
   return chart.value?.isHosted ? latest.filter(({ isFinished }) => !isFinished) : latest;
 });
-export const focusedNode = computed(
-  () => route.value.node ?? introduction.value?.violation?.node ?? nodes.value[0]?.node,
-);
+/** The chosen node, unless it belongs to a discarded future. */
+export const focusedNode = computed(() => {
+  const chosen = route.value.node ?? introduction.value?.violation?.node;
+  return (nodes.value.find(({ node }) => node === chosen) ?? nodes.value[0])?.node;
+});
 
 export function chooseActor({ address, node }: ActorTrack): void {
   chosenActor.value = address;
@@ -148,7 +150,7 @@ export function withInitialWord(words: string, { role, changes }: ActorTrack, { 
   const hasLeft = ({ after }: StateChange) =>
     after !== null && !stateInWords(charts[role]!, after).startsWith(initial.state);
   const last = changes.findLast((change) => change.at <= at && (change.before === null || hasLeft(change)));
-  return last !== undefined && hasLeft(last) ? words : words.replace(initial.state, initial.word);
+  return last !== undefined && hasLeft(last) ? words : words.replaceAll(initial.state, initial.word);
 }
 
 /** Returns the actor whose state represents the node. */
@@ -184,6 +186,12 @@ function onServerEvent(event: ServerEvent): void {
         introduction.value = event.introduction;
         isLoaded.value = false;
         document.title = `${event.introduction.title} · Synod`;
+        return;
+      case 'charts':
+        introduction.value = {
+          ...introduction.value!,
+          charts: { ...event.charts, ...introduction.value!.charts },
+        };
         return;
       case 'records':
         // Another tab has discarded the selected moment.

@@ -223,16 +223,18 @@ export class SimulatedSession implements Session {
     return undefined;
   }
 
-  /** Until the viewer takes over from a script, each order is first tried on a copy of the run. */
-  async #answerAside(order: PageOrder, { steps, simulation }: Run): Promise<Answer | undefined> {
-    if (simulation.script === undefined || this.#pastOrders.some(({ step }) => step <= steps))
-      return undefined;
+  /** An order that would stop a script or discard the future is first tried on a copy of the run. */
+  async #answerAside(order: PageOrder, shown: Run): Promise<Answer | undefined> {
+    const { steps, simulation } = shown;
+    const isScripted = simulation.script !== undefined && this.#pastOrders.every(({ step }) => step > steps);
+    if (!isScripted && shown === this.#run) return undefined;
     const action =
       order.do === 'prompt' ? simulation.prompt?.check(order.line).action : actionNamed(order.do);
-    const copy = await Run.start(this.#options.make);
+    const history = new History();
+    const copy = await Run.start(this.#options.make, history);
     try {
-      await copy.follow([], steps);
-      return await answerIfHarmless(copy, order, action);
+      await copy.follow(this.#pastOrders, steps);
+      return await answerIfHarmless(copy, history, order, action);
     } finally {
       await copy.close();
     }

@@ -81,18 +81,20 @@ describe('the panels of the inspector', () => {
     await page.close();
   });
 
-  it('restart a node as the first command, without a majority', async () => {
+  it('restart a node as the first command, without a majority, and then get its charts', async () => {
     await using cluster = await createCluster({
       protocol: 'raft',
       nodes: 3,
       application: kv,
       dataDir: newPath(),
     });
-    await Promise.all([cluster.crash(0), cluster.crash(1)]);
+    await Promise.all([0, 1, 2].map((node) => cluster.crash(node)));
     await using inspector = await openInspector(cluster);
     const { page } = await openPage(browser!, inspector.url);
     await type(page, 'restart 1', 'node 1');
-    await page.getByTitle('Crash node 1').waitFor();
+    await button(page, 'server').waitFor();
+    await page.getByTitle('Restart node 2').click();
+    await shows(page.locator('.prompt'), 'node 2 is up');
     await type(page, 'set drink milk', 'stored');
     await page.close();
   });
@@ -137,7 +139,8 @@ describe('the panels of the inspector', () => {
     const first = await narration();
     for (const _ of [1, 2]) await next(page);
     await until(async () => (await narration()) !== first);
-    await type(page, 'status', /leader/);
+    await type(page, 'status', /^After another [\d.]+ ms.*leader/s);
+    await type(page, 'connect 1 2', 'connected');
     await type(page, 'carsh 1', /crash/);
     await type(page, 'help crash', /crash/);
     expect(await narration()).not.to.include('taken over');
@@ -155,6 +158,29 @@ describe('the panels of the inspector', () => {
     await shows(page, 'seed 1');
     expect(page.url()).to.equal(inspector.url);
     await page.close();
+  });
+
+  it('keep the future of a simulation after a command in its past that changes nothing', async () => {
+    await using session = await simulation();
+    const type = (line: string, at?: number) => session.order({ do: 'prompt', line, ...(at && { at }) });
+    const wait = async () => {
+      for (let count = 0; count < 60; count++) await session.order({ do: 'step' });
+    };
+    await wait();
+    await type('disconnect 1 2');
+    await type('set drink tea');
+    await wait();
+    const at = session.history.end - 1;
+    await type('set drink milk');
+    await wait();
+    const { end } = session.history;
+    expect(await type('get drink', at))
+      .to.have.property('text')
+      .that.includes('tea');
+    for (const line of ['restart 0', 'connect 0 1', 'disconnect 1 2'])
+      expect(await type(line, at), line).to.include({ failed: false });
+    expect([session.history.end, session.history.cuts]).to.deep.equal([end, 0]);
+    expect([await type('connect 1 2', at), session.history.cuts]).to.deep.equal([undefined, 1]);
   });
 
   it('open a violation on the offending node and its chart', async () => {

@@ -17,6 +17,7 @@ import { until } from '../../../until.ts';
 import { patch } from '../simulation/support/actor-bugs.ts';
 import { button, openPage, startBrowser } from './browser.ts';
 
+const START_MS_MAX = 3;
 const PANELS = ['Changes', 'Actor', 'Data', 'Links'];
 
 /** A browser script that returns what the page says about the system. */
@@ -154,13 +155,23 @@ class Viewer {
     return true;
   }
 
-  async #toggleNode({ system }: Shown, act: (verb: string, node: string) => Promise<void>): Promise<void> {
+  async #toggleNode(
+    { system, moment }: Shown,
+    act: (verb: string, node: string) => Promise<void>,
+  ): Promise<boolean> {
     const offered = system.nodes.filter((title) => !title.startsWith('Fail'));
     const [verb, node] = pick(this.#random, offered).toLowerCase().split(' node ') as [string, string];
+    const shownMs = Number.parseFloat(system.time.replaceAll(',', ''));
+    const start = recordsOf(this.#session, moment).findLast(
+      (record) => record.event === 'start' && record.node === node,
+    );
+    // A crash waits for a start that is under way.
+    if (verb === 'crash' && shownMs < start!.atMs + START_MS_MAX) return false;
     const { since } = await this.#order(() => act(verb, node));
     const change = since.find(({ event }) => event === (verb === 'crash' ? 'crash' : 'start'));
     expect(change, `${verb} ${node}`).to.include({ node });
-    expect(change!.atMs).to.be.closeTo(Number.parseFloat(system.time.replaceAll(',', '')), 0.1);
+    expect(change!.atMs).to.be.closeTo(shownMs, 0.1);
+    return true;
   }
 
   #links(): Promise<string[]> {
@@ -205,7 +216,7 @@ async function replay(
   const isPresent = moment === history.end;
   await run.follow(past, isPresent ? runOf(session).steps : history.markOf(moment - 1)!);
   // A pause can come between two events.
-  if (isPresent && clock.nowMs > run.nowMs) await run.simulation.world.run(clock.nowMs);
+  if (isPresent && clock.nowMs > run.nowMs + 0.001) await run.simulation.world.run(clock.nowMs);
   expect(recordsOf(fresh)).to.deep.equal(recordsOf(session, moment));
   return fresh;
 }

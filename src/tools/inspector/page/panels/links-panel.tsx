@@ -68,7 +68,7 @@ export function LinksPanel() {
             <button type="button" onClick={() => change(`${a}–${b} drops ${LOSS * 100}%`, [[a, b]], 'lossy')}>
               Drop {LOSS * 100}%
             </button>
-            <button type="button" onClick={() => change(`connect ${a} ${b}`, [[a, b]], 'connected')}>
+            <button type="button" onClick={() => change(`heal the link ${a}–${b}`, [[a, b]], 'connected')}>
               Heal
             </button>
           </div>
@@ -147,12 +147,12 @@ function Link({ one, other }: { readonly one: NodePosition; readonly other: Node
     <g
       class={`link ${stateOf(one.node, other.node)} ${isChosen ? 'chosen' : ''}`}
       role="button"
-      tabIndex={0}
+      tabindex={0}
       aria-pressed={isChosen}
       aria-label={`Link ${one.node} to ${other.node}, ${stateOf(one.node, other.node)}`}
       onClick={choose}
       onKeyDown={(event) => {
-        if (event.key === 'Enter') choose();
+        if (event.key === 'Enter' || event.key === ' ') choose();
       }}
     >
       <line {...line} class="wide" />
@@ -173,12 +173,12 @@ function Node({ position: { node, isUp, x, y } }: { readonly position: NodePosit
       class={`token ${isUp ? '' : 'down'} ${isChosen ? 'chosen' : ''}`}
       style={{ '--c': nodeColour(node), transform: `translate(${x}px, ${y}px)` }}
       role="button"
-      tabIndex={0}
+      tabindex={0}
       aria-pressed={isChosen}
       aria-label={`Node ${node}${isUp ? '' : ', down'}`}
       onClick={choose}
       onKeyDown={(event) => {
-        if (event.key === 'Enter') choose();
+        if (event.key === 'Enter' || event.key === ' ') choose();
       }}
     >
       <circle r={14} />

@@ -10,6 +10,7 @@ import {
   role,
   timeline,
   version,
+  withInitialWord,
 } from '../state.ts';
 import { goTo } from '../timeline/clock.ts';
 import { alignmentOf, changeInWords, describeEvent, eventInWords, timeInWords } from '../words.ts';
@@ -111,7 +112,7 @@ function lineOf(at: number, record: HistoryRecord): LogLine | undefined {
   const { atMs, event: kind } = record;
   const line = (node: string, text: string, detail = ''): LogLine => ({ at, atMs, node, text, detail, kind });
   if (record.event === 'state') {
-    const text = changeOf(record);
+    const text = changeOf(at, record);
     if (text === undefined) return undefined;
     return line(record.node, text, record.isEarlier ? EARLIER : eventInWords(record.on));
   }
@@ -125,14 +126,18 @@ function lineOf(at: number, record: HistoryRecord): LogLine | undefined {
 }
 
 /** @returns undefined if the log does not show this change of state. */
-function changeOf(record: Extract<HistoryRecord, { event: 'state' }>): string | undefined {
+function changeOf(at: number, record: Extract<HistoryRecord, { event: 'state' }>): string | undefined {
   const [, ofRole = '', ...key] = record.actor.split('/');
   if (scope.value === 'machine' && !isShownRole(ofRole)) return undefined;
   // The last state of a scout or a transaction already says that it has finished.
   if (scope.value === 'machine' && isClusterShown.value && record.after === null) return undefined;
   const chart = introduction.value?.charts[ofRole];
   if (chart === undefined) return undefined;
-  const text = changeInWords(chart, record);
+  const words = changeInWords(chart, record);
+  const track = isClusterShown.value ? timeline.actors.get(record.actor) : undefined;
+  // Both states of a change are in the words, so the one before it decides.
+  const first = track?.changes.findLast((change) => change.at < at || (change.at === at && !change.before));
+  const text = first === undefined ? words : withInitialWord(words, track!, first);
   const isObvious = ofRole === role.value && !isClusterShown.value;
   const name = (isObvious ? keyText : actorName)({ role: ofRole, key: key.join('/') });
   return name === '' ? text : `${name}: ${text}`;

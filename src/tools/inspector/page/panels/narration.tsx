@@ -12,7 +12,8 @@ export function Narration() {
     .filter(({ at }) => at < moment.value);
   const { phase = 'playing', paragraphs = [] } = earlier.at(-1) ?? {};
   const previous = earlier.findLast(
-    (remark) => remark.phase === 'waiting' && timeline.betweenSteps(remark.at + 1) < moment.value,
+    (remark) =>
+      ['waiting', 'finished'].includes(remark.phase) && timeline.betweenSteps(remark.at + 1) < moment.value,
   );
   const hasEnded = phase === 'finished' || phase === 'interrupted';
   return (

@@ -16,12 +16,14 @@ import { alignmentOf } from '../words.ts';
 
 /** A prompt for the commands of the `synod start` shell, with the outcome of the last command. */
 export function Prompt() {
-  const { prompt } = introduction.value!;
+  const { prompt, isScript } = introduction.value!;
   const [commandHistory, setCommandHistory] = useState<readonly string[]>([]);
   /** How far the arrow keys have gone back in that history. */
   const [back, setBack] = useState(0);
   const [name = ''] = promptLine.value.trimStart().split(' ');
   const known = prompt.find((command) => command.name === name);
+  const namesClient =
+    isScript && /^(?:K|TEXT)\b/.test(known?.synopsis ?? '') && /^\S+ +\d+ /.test(promptLine.value);
   const send = (event: Event) => {
     event.preventDefault();
     if (promptLine.value.trim() === '') return;
@@ -66,6 +68,7 @@ export function Prompt() {
       {known === undefined ? null : (
         <small>
           <b>{known.name}</b> {known.synopsis}: {known.meaning}
+          {namesClient ? '. Unlike the script, you name no client' : ''}
         </small>
       )}
     </form>
@@ -93,7 +96,9 @@ function Outcome() {
       record.event === 'outcome' && record.order === lastOrder.order,
   );
   const text = outcome === undefined ? pendingText() : outcome.text || 'done';
-  return <Output line={lastOrder.text} text={text} failed={outcome?.failed === true} />;
+  // A script's commands name their clients, so they must not look like something to type.
+  const line = lastOrder.order < 0 ? `The script: ${lastOrder.text}` : lastOrder.text;
+  return <Output line={line} text={text} failed={outcome?.failed === true} />;
 }
 
 function pendingText(): string {
