@@ -3,8 +3,8 @@ import { isError } from '../../actors/support/realms.ts';
 import { UnreadableTextError } from '../errors.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exit-status.ts';
 import { BadScenarioError } from '../tools/scenario/errors.ts';
-import { drawMismatch, type Mismatch } from '../tools/scenario/expectation.ts';
 import { type PairOptions, runPair, type ScenarioPair, scenariosOf } from '../tools/scenario/folder.ts';
+import { drawMismatch, type Mismatch } from '../tools/scenario/output/expectation.ts';
 import { colorsFor } from '../tools/shell/terminal.ts';
 
 type Result = 'passed' | 'updated' | 'differs' | 'failed' | 'bad';

@@ -7,7 +7,7 @@ import type { TestbedOptions } from '../../cluster/testbed/testbed.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { CLUSTER_PROTOCOL_NAMES } from '../../tools/built-in-protocols.ts';
 import { scriptSession } from '../../tools/inspector/sessions/script-session.ts';
-import { drawMismatch, isUpdateRequested, runExpecting } from '../../tools/scenario/expectation.ts';
+import { drawMismatch, isUpdateRequested, runExpecting } from '../../tools/scenario/output/expectation.ts';
 import type { Progress } from '../../tools/scenario/run-script.ts';
 import { loadScenario } from '../../tools/scenario/scenario.ts';
 import { loadUserCode } from '../../tools/scenario/user-code.ts';

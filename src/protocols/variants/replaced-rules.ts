@@ -1,6 +1,7 @@
 import type { Program } from '../../../actors/core/program.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
 import { nearestName } from '../../../actors/support/wording.ts';
+import { argumentsOfBuiltIn } from '../../../actors/xstate/machines.ts';
 import {
   type Arguments,
   type Instrument,
@@ -50,7 +51,7 @@ export function replacingRules(machines: Program['roles'], roles: Replacements):
 /** XState resolves the results of `assign`, `and` and the like itself, so a replacement could not call them. */
 function replaceableIn(implementations: object): string[] {
   return Object.entries(implementations)
-    .filter(([, rule]) => typeof rule === 'function' && !('resolve' in rule || 'check' in rule))
+    .filter(([, rule]) => typeof rule === 'function' && argumentsOfBuiltIn(rule) === undefined)
     .map(([name]) => name);
 }
 

@@ -11,10 +11,10 @@ import type { CreateClusterOptions } from '../../cluster/create-cluster.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
 import { TESTBED_RULES, type TestbedOptions, testbedOf } from '../../cluster/testbed/testbed.ts';
 import { CLUSTER_PROTOCOL_NAMES } from '../built-in-protocols.ts';
-import { visible } from '../scenario/compare.ts';
-import { isUpdateRequested, type Mismatch } from '../scenario/expectation.ts';
 import { runPair, scenariosOf } from '../scenario/folder.ts';
-import type { ComparedLine } from '../scenario/line-diff.ts';
+import { visible } from '../scenario/output/compare.ts';
+import { isUpdateRequested, type Mismatch } from '../scenario/output/expectation.ts';
+import type { ComparedLine } from '../scenario/output/line-diff.ts';
 
 /** The default time limit of a scenario. */
 const SCENARIO_TIMEOUT_MS = 60_000;

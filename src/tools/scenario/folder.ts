@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../support/text-file.ts';
-import { type ExpectOptions, runExpecting } from './expectation.ts';
+import { type ExpectOptions, runExpecting } from './output/expectation.ts';
 import { loadScenario } from './scenario.ts';
 import type { Overrides } from './user-code.ts';
 

@@ -10,6 +10,7 @@ import { defineApplication } from '../../../src/applications/define-application.
 import { restoredWrites } from '../../../src/cluster/backup/restore-backup.ts';
 import type { ProtocolName } from '../../../src/cluster/protocols.ts';
 import { RefusedError } from '../../../src/errors.ts';
+import { createCluster } from '../../../src/index.ts';
 import { createSimulatedCluster } from '../../../src/tools/simulation/simulated-cluster.ts';
 import { driverOf } from '../../drive.ts';
 import { rejectionOf, thrownBy } from '../../errors.ts';
@@ -260,8 +261,8 @@ describe('an application whose module exports other versions', () => {
   };
   for (const protocol of ['raft', 'paxos'] as const)
     for (const [versions, application] of Object.entries(copies))
-      it(`does not start with ${protocol} if the given object has ${versions}`, async () => {
-        const error = await rejectionOf(started(protocol, 1, { application }));
+      it(`does not start on threads with ${protocol} if the given object has ${versions}`, async () => {
+        const error = await rejectionOf(createCluster({ protocol, nodes: 1, application }));
         expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
         expect(error.message).to.include(`has ${versions}, but the nodes load it from ${stock.module}`);
         expect(error.message).to.include('set its `module` to import.meta.url');

@@ -26,7 +26,7 @@ describe('the updates of a live page', () => {
     const session = {
       history: new History(),
       clock: { nowMs },
-      introduce: async () => ({ world: 'threads', view: { routine: ['heartbeat'] } }),
+      introduce: async () => ({ world: 'threads', charts: {}, view: { routine: ['heartbeat'] } }),
     };
     await new PageStream(response as never, session as never).begin();
     /** Returns what the page gets in an interval of 200 ms with one message. */

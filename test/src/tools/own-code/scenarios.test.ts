@@ -7,7 +7,7 @@ import { startProgram } from '../../../../src/cluster/programs/start-program.ts'
 import { anyClusterSession } from '../../../../src/tools/inspector/sessions/live-cluster-session.ts';
 import { scriptSession } from '../../../../src/tools/inspector/sessions/script-session.ts';
 import { actionNamed } from '../../../../src/tools/scenario/actions.ts';
-import { type Mismatch, runExpecting } from '../../../../src/tools/scenario/expectation.ts';
+import { type Mismatch, runExpecting } from '../../../../src/tools/scenario/output/expectation.ts';
 import { dialectOf, loadScenario } from '../../../../src/tools/scenario/scenario.ts';
 import type { Overrides } from '../../../../src/tools/scenario/user-code.ts';
 import { ScriptWriter } from '../../../../src/tools/shell/script-writer.ts';

@@ -1,6 +1,10 @@
 import { expect } from 'chai';
 import picocolors from 'picocolors';
-import { compareLines, drawComparison, expectedLines } from '../../../../src/tools/scenario/compare.ts';
+import {
+  compareLines,
+  drawComparison,
+  expectedLines,
+} from '../../../../src/tools/scenario/output/compare.ts';
 
 describe('output comparison', () => {
   it('returns undefined for identical output', () => {

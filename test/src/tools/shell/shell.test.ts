@@ -91,7 +91,7 @@ function filled(count: number): ReplicationSystem {
 }
 
 async function interpreterOf(on: ReplicationSystem): Promise<Interpreter> {
-  const { commands, open } = withSystem('raft', shellCommands('raft'), async () => on);
+  const { commands, open } = withSystem('raft', shellCommands('raft'), {}, async () => on);
   const language = new Language('raft', 'local', { ...commands, ...controlCommands(undefined) });
   await open();
   return {

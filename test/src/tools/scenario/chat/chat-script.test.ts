@@ -212,6 +212,6 @@ describe('chat scripts', () => {
       (error: unknown) => error,
     );
     expect(failure).to.be.instanceOf(ScenarioFailedError);
-    expect(String(failure)).to.match(/script:2: no space.*SYNOD_DISK_FULL/);
+    expect(String(failure)).to.match(/script:2: `start \d \d` failed: no space.*SYNOD_DISK_FULL/);
   });
 });

@@ -193,7 +193,7 @@ describe('scripts for the eventually consistent store', () => {
       {},
       full,
     );
-    expect(failure).to.match(/^ScenarioFailedError: f:6: no space for here/);
+    expect(failure).to.match(/^ScenarioFailedError: f:6: `stabilize` failed: no space for here/);
     expect(calls.slice(-1)).to.deep.equal(['end']);
   });
 

@@ -1,14 +1,14 @@
 /* Runs a script against the file with its expected output. */
 import { existsSync, writeFileSync } from 'node:fs';
-import { inert } from '../../../actors/support/inert.ts';
-import { UnreadableTextError } from '../../errors.ts';
-import { shortened } from '../../support/text.ts';
-import { readTextFile, whyUnreadable } from '../../support/text-file.ts';
+import { inert } from '../../../../actors/support/inert.ts';
+import { UnreadableTextError } from '../../../errors.ts';
+import { shortened } from '../../../support/text.ts';
+import { readTextFile, whyUnreadable } from '../../../support/text-file.ts';
+import { BadScenarioError, type CommandLine, locationOf } from '../errors.ts';
+import type { RunOptions } from '../run-script.ts';
+import type { Scenario } from '../scenario.ts';
 import { compareLines, drawComparison, expectedLines, visible } from './compare.ts';
-import { BadScenarioError, type CommandLine, locationOf } from './errors.ts';
 import type { ComparedLine } from './line-diff.ts';
-import type { RunOptions } from './run-script.ts';
-import type { Scenario } from './scenario.ts';
 
 const QUOTED_LENGTH_MAX = 200;
 

@@ -1,6 +1,6 @@
 import type picocolors from 'picocolors';
-import { inert } from '../../../actors/support/inert.ts';
-import { linesOf, revealed } from '../../support/text.ts';
+import { inert } from '../../../../actors/support/inert.ts';
+import { linesOf, revealed } from '../../../support/text.ts';
 import { type ComparedLine, diffLines } from './line-diff.ts';
 
 type Colors = ReturnType<typeof picocolors.createColors>;
