@@ -222,7 +222,7 @@ describe('interactive shell', () => {
   for (const [typed, rest] of [
     ['disc', 'onnect '],
     ['help fau', 'lts '],
-    ['qu', 'it '],
+    ['qui', 't '],
   ] as const)
     it(`completes "${typed}" on Tab`, async () => {
       await terminal.shows('synod> ');
