@@ -108,7 +108,7 @@ async function runBlock(block: Block, folder: string, postgres: PostgresServer):
     const compiled = file.replace(/ts$/, 'js');
     writeFileSync(program, readFileSync(program, 'utf8').replaceAll(`'./${file}'`, `'./${compiled}'`));
   }
-  if (!block.text.includes("'synod/mocha'"))
+  if (!/'synod\/mocha'|^it\(/m.test(block.text))
     return outputsOf(block, (await runNode([program], folder, await variablesOf(block, postgres))).printed);
   const { status, printed } = await runNode([MOCHA, '--no-config', '--timeout', '30000', program], folder);
   return [status === 0 ? '' : printed, ''];

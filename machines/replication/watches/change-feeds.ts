@@ -42,7 +42,7 @@ export type WatchedKeys = Pick<RangeIndex<FeedRange>, 'isEmpty' | 'mayMatch'> & 
 export class ChangeFeeds {
   /** The feeds that may have something to send. */
   readonly due = new Set<Feed>();
-  /** The feeds that were dropped, and whose clients have not been told. */
+  /** The feeds that were dropped, and whose clients have not been notified. */
   readonly lost: Feed[] = [];
   readonly #feeds = new Map<string, Feed>();
   readonly #indexes = new Map<string, RangeIndex<FeedRange>>();

@@ -7,7 +7,7 @@ import type { TypedState } from '../typed-state.ts';
 
 /*
  * Each request for a lock has a lease, whether it holds the lock or waits. Leases expire by `state.elapsedMs`, which the leader
- * measures. `apply` runs only for an operation, so every operation first removes the requests that have expired, and tells its
+ * measures. `apply` runs only for an operation, so every operation first removes the requests that have expired, and notifies its
  * client when the next one will.
  */
 

@@ -39,7 +39,7 @@ export class Lease {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #request: Pick<LockRequest, 'name' | 'value' | 'leaseMs'> & { readonly id: string };
-  /** Tells the owner to stop. */
+  /** Signals the owner to stop. */
   readonly #stopped = new AbortController();
   /** Ends the renewals, which continue while a task is stopping. */
   readonly #ended = new AbortController();

@@ -42,7 +42,7 @@ export class FeedLink {
     return this.#isWaiting && this.#gateway.isUp(this.node);
   }
 
-  /** Whether so many edits have piled up that a new feed would be cheaper. */
+  /** Whether so many edits have accumulated that a new feed would be cheaper. */
   get isOverloaded(): boolean {
     return this.#edits.length > POLL_EDITS_MAX;
   }
@@ -51,7 +51,7 @@ export class FeedLink {
     return this.#positions.get(application) ?? 0;
   }
 
-  /** Returns whether a response comes from a feed that the link has heard from before. Undefined for the first response. */
+  /** Returns whether a response comes from a feed that has responded to the link before. Undefined for the first response. */
   continues({ epoch }: FeedEntries): boolean | undefined {
     return this.#epoch === undefined ? undefined : epoch === this.#epoch;
   }

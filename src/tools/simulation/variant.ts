@@ -27,7 +27,7 @@ export interface NamedProtocol<Name extends string = ClusterProtocolName> {
   readonly nodes?: number | undefined;
 }
 
-/** Tells a variant from a protocol of the user's own. @throws BadOptionError if a module exports neither. */
+/** Distinguishes a variant from a protocol of the user's own. @throws BadOptionError if a module exports neither. */
 export async function resolveProtocol<Name extends string>(
   reference: Name | FileUrl,
 ): Promise<NamedProtocol<Name>> {

@@ -165,7 +165,7 @@ class Viewer {
     const start = recordsOf(this.#session, moment).findLast(
       (record) => record.event === 'start' && record.node === node,
     );
-    // A crash waits for a start that is under way.
+    // A crash waits for a start that is in progress.
     if (verb === 'crash' && shownMs < start!.atMs + START_MS_MAX) return false;
     const { since } = await this.#order(() => act(verb, node));
     const change = since.find(({ event }) => event === (verb === 'crash' ? 'crash' : 'start'));

@@ -122,18 +122,18 @@ describe('a variant', () => {
     expect((await rejectionOf(running)).message).to.include('at least 4 nodes');
   });
 
-  it('tells every check of an event, and records the first violation that is not turned off', () => {
+  it('notifies every check of an event, and records the first violation that is not turned off', () => {
     const recorder = new ViolationRecorder();
     recorder.off = new Set(['a', 'b']);
-    const told: string[] = [];
+    const notified: string[] = [];
     const fail = (name: string): void => {
-      told.push(name);
+      notified.push(name);
       throw new Violation(name, 'fails');
     };
     recorder.runCheck(() => callEach(['a', 'b'], fail));
     expect(recorder.hasViolation).to.equal(false);
     recorder.runCheck(() => callEach([['a'], ['b', 'c', 'd']], (names) => callEach(names, fail)));
-    expect(told.join('')).to.equal('ababcd');
+    expect(notified.join('')).to.equal('ababcd');
     expect(thrownBy(() => recorder.throwFirst()).message).to.equal('c: fails');
   });
 });
