@@ -7,13 +7,12 @@ export const protocol = defineVariant({
     acceptor: {
       guards: { mayAccept: () => true },
       actions: {
-        accept({ context, event }, original) {
-          context.ballot = event.ballot; // The acceptor goes back to the ballot of the proposal.
-          return original();
-        },
+        // The reply names the ballot of the proposal, instead of the promised one.
+        answerP2a: ({ context, event }, original) =>
+          original({ context: { ...context, ballot: event.ballot }, event }),
       },
     },
   },
   // These invariants would stop a run at the broken promise, before any harm is done.
-  invariants: { 'promises are monotonic': false, 'reads are confirmed': false },
+  invariants: { 'promises are monotonic': false, 'decisions have votes': false },
 });

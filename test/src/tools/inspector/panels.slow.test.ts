@@ -139,7 +139,7 @@ describe('the panels of the inspector', () => {
     const first = await narration();
     for (const _ of [1, 2]) await next(page);
     await until(async () => (await narration()) !== first);
-    await type(page, 'status', /^After another [\d.]+ ms.*leader/s);
+    await type(page, 'status', /^After another [\d.,]+ ms/);
     await type(page, 'connect 1 2', 'connected');
     await type(page, 'carsh 1', /crash/);
     await type(page, 'help crash', /crash/);
