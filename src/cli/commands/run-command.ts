@@ -35,7 +35,7 @@ interface RunArguments extends InspectArguments, TestbedOptions {
 }
 
 /** The arguments, with `--on` and its companions resolved. */
-type RunPlan = Omit<RunArguments, 'hosts'> & Pick<Hosting, 'hosts'>;
+type RunPlan = Omit<RunArguments, 'hosts'> & Pick<Hosting, 'hosts'> & { readonly isPathImplied: boolean };
 
 /** `synod run`: runs a script, or every script of a folder against its expected output. */
 export function runCommand(setExitStatus: (status: number) => void): Command {
@@ -67,7 +67,11 @@ export function runCommand(setExitStatus: (status: number) => void): Command {
         return setExitStatus(await interruptible((signal) => inspectScript(path, options, signal)));
       if (path === undefined && !isTerminal(process.stdin, process.stdout))
         command.error("error: missing required argument 'path'");
-      const plan = { ...options, hosts: testbedIn(options) ?? options.hosts };
+      const plan = {
+        ...options,
+        hosts: testbedIn(options) ?? options.hosts,
+        isPathImplied: given === undefined,
+      };
       setExitStatus(
         await interruptible((signal) =>
           path === undefined ? runTyped(plan, signal) : runPath(path, plan, signal),
@@ -140,7 +144,11 @@ async function runPath(path: string, options: RunPlan, signal: AbortSignal): Pro
   }
   if (options.json) throw new UsageError('--json requires a folder. A single script prints its own output');
 
-  const scenario = await loadScenario(nameOfInput(path), await readInput(path), { protocol, application });
+  const content = await readInput(path);
+  // Otherwise `synod run $FILE` would pass in CI if the variable were not set.
+  if (options.isPathImplied && content.length === 0)
+    throw new UsageError("missing required argument 'path', and standard input has no script");
+  const scenario = await loadScenario(nameOfInput(path), content, { protocol, application });
   const print = (line: string): void => writeOut(`${inert(line)}\n`);
   if (expect === undefined) {
     await scenario.run({ ...running, trace, print });

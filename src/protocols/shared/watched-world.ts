@@ -84,7 +84,8 @@ export abstract class WatchedWorld implements AsyncDisposable {
   }
 
   protected recordFailure(node: string, error: unknown): void {
-    const message = isError(error) ? error.message : String(error);
+    // The error of a start goes to its caller instead.
+    const message = isError(error) ? error.message : String(error ?? 'it has failed to start');
     this.violations.record(new Violation('nodes do not fail', `${node}: ${message}`));
   }
 

@@ -53,7 +53,11 @@ describe('synod run', () => {
     const { status, stdout, stderr } = await workplace.run(['run', '--expect', expected, '-'], GREETING);
     expect(status).to.equal(1);
     expect(stdout).to.equal('0 0: hello\n');
-    expect(stderr.trim().split('\n').slice(1)).to.deep.equal(['- 0 0: goodbye', '+ 0 0: hello']);
+    expect(stderr.trim().split('\n').slice(1)).to.deep.equal([
+      '- expected   + printed',
+      '- 0 0: goodbye',
+      '+ 0 0: hello',
+    ]);
   });
 
   it('validates the whole script before running it, and reports the file and line with status 2', async () => {
