@@ -7,7 +7,7 @@ import { moduleOfProtocol, SIMULATED_PROTOCOL_NAMES } from '../built-in-protocol
 import { isProtocol, type SimulatedProtocol } from './system.ts';
 import { loadWorkloads } from './user-applications.ts';
 
-const EXPECTED = `one of ${SIMULATED_PROTOCOL_NAMES.join(', ')}, or the URL of a module that exports such a \`protocol\``;
+const EXPECTED = `one of ${SIMULATED_PROTOCOL_NAMES.join(', ')}, or the URL of a module that exports the result of defineProtocol or defineVariant as \`protocol\``;
 
 /**
  * Loads a protocol by name, or from the URL of a module that exports it as `protocol`. The reference may also name an
