@@ -61,10 +61,9 @@ function overview(language: AnyLanguage): string[] {
   const elsewhere =
     language.place === 'remote'
       ? 'This prompt cannot crash nodes or cut links. `help crash` says what to do.'
-      : `The protocols are paxos, raft, 2pc (two-phase commit) and eventual. To change, exit, and run \`npx synod ${program} --protocol NAME\`.`;
+      : `To change the protocol: \`npx synod ${program} --protocol paxos|raft|2pc|eventual\`.`;
   return [
     ...lines,
-    '',
     'For more, type a command or a subject after help: `help crash`, `help cluster`.',
     ...wrapped('', elsewhere.split(' ')),
   ];
