@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect } from 'chai';
 import { testChainOnHosts } from './chain-on-hosts.ts';
@@ -74,14 +74,16 @@ function testRegister(folder: () => string): void {
   });
 }
 
-/** Runs the published scenario of a compiled example on threads, and as processes. */
+/** Runs the published scenarios of a compiled example on threads, and as processes. */
 async function expectScenariosToPass(folder: string): Promise<void> {
   cpSync(
     join(folder, 'node_modules/synod/examples', basename(folder), 'scenarios'),
     join(folder, 'out/scenarios'),
     { recursive: true },
   );
-  expect((await runNode([MOCHA, 'out/scenarios.test.js'], folder)).printed).to.include('2 passing');
+  const scripts = readdirSync(join(folder, 'out/scenarios')).filter((file) => file.endsWith('.test'));
+  const { status, printed } = await runNode([MOCHA, 'out/scenarios.test.js'], folder);
+  expect([status, printed.includes(`${2 * scripts.length} passing`)], printed).to.deep.equal([0, true]);
 }
 
 function testChain(folder: () => string): void {
