@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { buildSync } from 'esbuild';
@@ -16,6 +16,9 @@ import { needsSshHosts, SshHosts } from './ssh-hosts.ts';
 
 const MAIN = 'node_modules/synod/dist/src/cli/main.js';
 const THREE = 'host0,host1,host2';
+const SCRIPTS = readdirSync(new URL('examples/chain-replication/scenarios', ROOT)).filter((name) =>
+  name.endsWith('.test'),
+);
 
 /** A protocol whose node prints what looks like a message of the watchdog. */
 const NOISY = `
@@ -52,7 +55,7 @@ describe('a testbed with SSH and the packed package', () => {
       outdir: project,
       format: 'esm',
     });
-    for (const name of ['protocol.js', 'scenarios/middle-down.test']) {
+    for (const name of ['protocol.js', ...SCRIPTS.map((script) => `scenarios/${script}`)]) {
       const text = readFileSync(join(project, name), 'utf8');
       writeFileSync(join(project, name), text.replace(/(chain|protocol)\.ts/g, '$1.js'));
     }
@@ -144,7 +147,10 @@ describe('a testbed with SSH and the packed package', () => {
       const test = `import { scenarios } from 'synod/mocha'; scenarios('scenarios', ${JSON.stringify(options)});`;
       writeFileSync(project('scenarios.test.js'), test);
       const { stdout } = await finish(node(['node_modules/mocha/bin/mocha.js', 'scenarios.test.js']));
-      expect(stdout).to.include(`on ${THREE}`).and.include('middle-down').and.include('1 passing');
+      expect(stdout)
+        .to.include(`on ${THREE}`)
+        .and.include('middle-down')
+        .and.include(`${SCRIPTS.length} passing`);
     });
 
     it('converges after 4,000 generated commands on five hosts in a tree', async () => {

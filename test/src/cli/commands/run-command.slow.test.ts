@@ -82,7 +82,6 @@ describe('synod run', () => {
   });
 
   const usages: readonly (readonly [what: string, args: readonly string[], message: RegExp])[] = [
-    ['a missing script argument', ['run'], /missing required argument/],
     ['a file that does not exist', ['run', 'nowhere.test'], /nowhere\.test: no such file/],
     [
       'an --expect file that does not exist',
@@ -101,6 +100,12 @@ describe('synod run', () => {
       expect(stderr).to.match(message);
     });
   }
+
+  it('rejects a missing script argument with status 2 if standard input is empty', async () => {
+    const { status, stdout, stderr } = await workplace.run(['run'], '');
+    expect({ status, stdout }).to.deep.equal({ status: 2, stdout: '' });
+    expect(stderr).to.include("missing required argument 'path'");
+  });
 
   it('prints a line per script in a folder and the totals, with status 2 if a script is invalid', async () => {
     workplace.file('b-differs.test', GREETING);

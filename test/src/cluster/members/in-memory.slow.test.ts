@@ -1,9 +1,12 @@
+import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { moduleBeside } from '../../../files.ts';
 import { until } from '../../../until.ts';
 import { ended, Workplace } from '../../cli/synod-process.ts';
 import { expectRepaired, Hosts, type Member } from './hosts.ts';
 
+const MODULE = fileURLToPath(moduleBeside('../programs/greeters-protocol', import.meta.url));
 const IN_MEMORY = { journal: 'memory', dataDir: undefined };
 
 describe('a member whose journal is in memory', () => {
@@ -93,17 +96,16 @@ describe('a member whose journal is in memory', () => {
       ['--journal memory --data folder', 'cannot be combined with a data folder'],
       ['--journal memory --protocol 2pc', 'no other protocol can repair a node'],
       ['--journal memory --protocol eventual', 'no other protocol can repair a node'],
-      [
-        '--journal memory --protocol examples/chain-replication/protocol.ts',
-        'no other protocol can repair a node',
-      ],
+      ['--journal memory --protocol MODULE', 'no other protocol can repair a node'],
       ['--journal memory --members 0=localhost:1,1=localhost:2', 'requires at least three members'],
       ['--journal lmdb', "required option '--data <folder>'"],
     ] as const)
       it(`rejects ${flags}`, async () => {
         using workplace = new Workplace();
         const line = `serve --node 0 --members 0=localhost:1,1=localhost:2,2=localhost:3 ${flags}`;
-        const { status, stderr } = await workplace.run(line.split(' '));
+        const { status, stderr } = await workplace.run(
+          line.split(' ').map((word) => (word === 'MODULE' ? MODULE : word)),
+        );
         expect(stderr).to.include(reason);
         expect(status).to.equal(2);
       });
