@@ -70,7 +70,7 @@ const definition = defineApplication<Values>()({
   version: '1',
   usesTime: true,
   operations: {
-    /** Adds a request, or renews it. Returns its token if it holds the lock. */
+    /** Adds a request, or renews it. Returns its ticket, and its token if it holds the lock. */
     acquire({ id, name, value, leaseMs, waits }: Acquire, state) {
       checkOption(LOCK_NAME, name, 'name');
       checkOption(required(LEASE_MS), leaseMs, 'leaseMs');
@@ -84,7 +84,8 @@ const definition = defineApplication<Values>()({
         state.put(queueKey(request), id);
         grantIfFree(state, name);
       }
-      return { token: state.get(`request/${id}`)?.token, nextExpiryInMs: nextExpiryInMs(state) };
+      const { token, ticket } = state.get(`request/${id}`) ?? {};
+      return { token, ticket, nextExpiryInMs: nextExpiryInMs(state) };
     },
 
     /** Returns false if the request has expired. */

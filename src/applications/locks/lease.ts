@@ -3,9 +3,9 @@ import type { Cancel, Clock } from '../../../actors/core/world.ts';
 import { isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import { abortError } from '../../client/call-group.ts';
 import { Client } from '../../client/client.ts';
-import type { Watch } from '../../client/watches/watch-events.ts';
 import { ClosedError } from '../../errors.ts';
-import { type LockRequest, lockService, REQUESTS } from './application.ts';
+import { type LockRequest, lockService } from './application.ts';
+import { Grants } from './grants.ts';
 
 /** The holder gives up after this part of its lease. The rest allows for clocks that run at different rates, and for late timers. */
 const SAFE_PART = 0.9;
@@ -49,11 +49,10 @@ export class Lease {
   #released: Promise<void> | undefined;
 
   constructor(client: Client, request: Pick<LockRequest, 'name' | 'value' | 'leaseMs'>) {
-    const { clock, random, beforeClose } = Client.servicesOf(client);
-    const id = [0, 1].map(() => random.integer(0, 2 ** 48).toString(36)).join('.');
+    const { clock, beforeClose } = Client.servicesOf(client);
     this.#client = client;
     this.#clock = clock;
-    this.#request = { ...request, id };
+    this.#request = { ...request, id: Grants.of(client).newId() };
     this.#cancelClosing = beforeClose(() => this.#close());
     checkOnRead(this.signal, () => {
       if (!this.#ended.signal.aborted && clock.now() >= this.#deadlineMs) this.#expire();
@@ -101,14 +100,9 @@ export class Lease {
     const { signal } = this.#stopped;
     const operation = { type: 'acquire', ...this.#request, waits } as const;
     const options = waits ? { signal, timeoutMs: NO_TIMEOUT } : { signal };
-    await using grants = this.#client.watch<LockRequest>(lockService, REQUESTS + operation.id, {
-      exact: true,
-      signal,
-    });
-    let granted: AbortSignal | undefined;
+    using grant = Grants.of(this.#client).expect(operation.id);
     for (let lateGrants = 0; ;) {
       const sentMs = this.#clock.now();
-      const wasGranted = granted?.aborted === true;
       const result = await this.#client
         .execute(lockService, operation, options)
         .catch(ignoreTransient(waits));
@@ -117,12 +111,14 @@ export class Lease {
         // One operation removes a limited number of expired requests.
         if (result?.nextExpiryInMs === 0) continue;
         if (!waits) return undefined;
-        // The watch only wakes the waiter, because the request may have expired since the grant that it reports.
-        if (granted === undefined || wasGranted) granted = nextGrant(grants);
+        const granted = grant.signalFor(result?.ticket);
         const waitMs = result === undefined ? RETRY_MS : (result.nextExpiryInMs ?? 0) + 1;
         await sleep(this.#clock, Math.min(waitMs, this.#renewalMs), AbortSignal.any([signal, granted]));
-      } else if (this.#extend(sentMs)) {
-        void this.#keepRenewing(sentMs);
+        signal.throwIfAborted();
+        // A grant keeps the lease that this operation has renewed, so the holder needs no operation until a renewal is due.
+        const isRecent = this.#clock.now() < sentMs + this.#renewalMs;
+        if (granted.aborted && isRecent && this.#hold(sentMs)) return granted.reason;
+      } else if (this.#hold(sentMs)) {
         return result.token;
       } else if (++lateGrants % 2 === 0) {
         // The round trip is too long for this lease. Further renewals would only block the others.
@@ -132,6 +128,13 @@ export class Lease {
           .catch(ignoreTransient(waits));
       }
     }
+  }
+
+  /** Begins to hold the lock under the lease of an operation. Returns false if that lease is over already. */
+  #hold(sentMs: number): boolean {
+    if (!this.#extend(sentMs)) return false;
+    void this.#keepRenewing(sentMs);
+    return true;
   }
 
   async #keepRenewing(acquiredMs: number): Promise<void> {
@@ -211,21 +214,6 @@ function checkOnRead(signal: AbortSignal, check: () => void): void {
         return Reflect.get(AbortSignal.prototype, name, signal);
       },
     });
-}
-
-/** Returns a signal that is aborted when a watch of a request shows a token. If the watch fails, the waiter only polls. */
-function nextGrant(watch: Watch<LockRequest>): AbortSignal {
-  const granted = new AbortController();
-  const read = async (): Promise<void> => {
-    for (let next = await watch.next(); !next.done; next = await watch.next()) {
-      const event = next.value;
-      const [request] =
-        event.type === 'snapshot' ? event.entries.values() : ['value' in event ? event.value : undefined];
-      if (request?.token !== undefined) return granted.abort();
-    }
-  };
-  read().catch(() => {});
-  return granted.signal;
 }
 
 function ignoreTransient(isRetried: boolean): (error: unknown) => undefined {

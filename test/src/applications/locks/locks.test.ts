@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { expect } from 'chai';
+import type { LockRequest } from '../../../../src/applications/locks/application.ts';
 import { openLocks } from '../../../../src/applications/locks/client.ts';
 import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
 import { rejectionOf } from '../../../errors.ts';
@@ -149,6 +150,88 @@ for (const protocol of PROTOCOL_NAMES)
       });
     });
   });
+
+describe('a waiter', () => {
+  /** Counts the frames that contain a text. */
+  function countFrames({ world }: Service, text: string): () => number {
+    let count = 0;
+    world.watchFrames((frame) => {
+      count += Number(Buffer.from(frame).includes(text));
+    });
+    return () => count;
+  }
+
+  it('gets a released lock without another operation, and keeps it beyond its first lease', async () => {
+    await using service = await Service.start('raft');
+    const [anna, ben] = [openLocks(service.add().client), openLocks(service.add().client)];
+    const first = await service.drive(anna.acquire('import'));
+    const next = ben.acquire('import');
+    await service.wait(100);
+    const acquires = countFrames(service, 'acquire');
+    const [second] = await service.drive(Promise.all([next, first.release()]), 100);
+    expect([second.token, acquires()]).to.deep.equal([2, 0]);
+    await service.wait(3 * LEASE_MS);
+    expect(second.signal.aborted).to.equal(false);
+  });
+
+  it('loses a lock that it got in this way before the next waiter gets it', async () => {
+    await using service = await Service.start('raft');
+    const bens = service.add();
+    const anna = openLocks(service.add().client);
+    const first = await service.drive(anna.acquire('import'));
+    const next = openLocks(bens.client).acquire('import');
+    await service.wait(LEASE_MS / 5);
+    const [second] = await service.drive(Promise.all([next, first.release()]), 100);
+    bens.isCutOff = true;
+    const isAborted = anna.acquire('import').then(() => second.signal.aborted);
+    expect(await service.drive(isAborted, LEASE_MS)).to.equal(true);
+  });
+
+  it('ignores the late grant of a request that has expired and was queued again', async () => {
+    await using service = await Service.start('raft');
+    const [annas, bens] = [service.add(), service.add()];
+    const anna = openLocks(annas.client);
+    const first = await service.drive(anna.acquire('import'));
+    const { promise: isDelivered, resolve: deliver } = Promise.withResolvers<void>();
+    const watch = bens.client.watch.bind(bens.client);
+    let lateGrants = 0;
+    Reflect.set(bens.client, 'watch', async function* (...args: Parameters<typeof watch>) {
+      for await (const event of watch<LockRequest>(...args)) {
+        if (event.type === 'put' && event.value.token !== undefined) {
+          bens.isCutOff = lateGrants++ === 0;
+          await isDelivered;
+        }
+        yield event;
+      }
+    });
+    let token: number | undefined;
+    const next = openLocks(bens.client).acquire('import');
+    void next.then((lock) => ({ token } = lock));
+    await service.wait(100);
+    await service.drive(first.release());
+    const third = await service.drive(anna.acquire('import'));
+    bens.isCutOff = false;
+    await service.wait(LEASE_MS);
+    deliver();
+    await service.wait(100);
+    expect([lateGrants, third.token, token]).to.deep.equal([1, 3, undefined]);
+    await service.drive(Promise.all([third.release(), next]));
+    expect(token).to.equal(4);
+  });
+
+  it('shares one watch with the other waiters of its client, which ends soon after the last wait', async () => {
+    await using service = await Service.start('raft');
+    const locks = openLocks(service.add().client);
+    const [ends, polls] = [countFrames(service, 'endFeed'), countFrames(service, 'pollFeed')];
+    for (let round = 0; round < 5; round++)
+      await service.drive(Promise.all([1, 2, 3].map(() => locks.whileHolding('import', () => {}))), 100);
+    expect(ends()).to.equal(0);
+    await service.wait(1100);
+    const pollsBefore = polls();
+    await service.wait(5000);
+    expect([ends(), polls()]).to.deep.equal([3, pollsBefore]);
+  });
+});
 
 describe('`tryAcquire`', () => {
   it('gets a lock that has expired behind more requests than one operation removes', async () => {
