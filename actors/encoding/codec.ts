@@ -1,7 +1,8 @@
-import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
+import { Packr, RESET_BUFFER_MODE, REUSE_BUFFER_MODE } from 'msgpackr/pack';
 import type { Envelope } from '../core/address.ts';
 import { BadFrameError } from '../support/errors.ts';
 import { PackedReader } from './packed-reader.ts';
+import { Span } from './span.ts';
 
 /** Larger frames are neither sent nor decoded. */
 export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
@@ -19,15 +20,28 @@ const packr = new Packr(OPTIONS);
  */
 const anyObjectPackr = new Packr({ ...OPTIONS, variableMapSize: true, useToJSON: false });
 
-/** Packs plain data (numbers, strings, binaries, arrays, objects) into a newly allocated buffer. */
+/** Makes msgpackr return its own buffer, with the range of the result, and overwrite that range in its next call. */
+const BORROWED = RESET_BUFFER_MODE | REUSE_BUFFER_MODE;
+
+let borrowed = new Span();
+
+/** Packs plain data (numbers, strings, binaries, arrays, objects) into a transferable buffer of the exact size. */
 export function pack(value: unknown): Uint8Array<ArrayBuffer> {
-  // msgpackr returns a view into a buffer that its next call overwrites. A copy has the exact size and is
-  // transferable.
+  const { bytes, start, end } = packBorrowed(value);
+  return new Uint8Array(bytes.subarray(start, end));
+}
+
+/** Like {@link pack}, but allocates nothing. The result is valid only until the next value is packed. */
+export function packBorrowed(value: unknown): Span {
+  let packed: Buffer;
   try {
-    return new Uint8Array(packr.pack(value, RESET_BUFFER_MODE));
+    packed = packr.pack(value, BORROWED);
   } catch {
-    return new Uint8Array(anyObjectPackr.pack(value, RESET_BUFFER_MODE));
+    packed = anyObjectPackr.pack(value, BORROWED);
   }
+  if (packed !== borrowed.bytes) borrowed = new Span(packed);
+  const { start, end } = packed as Buffer & Pick<Span, 'start' | 'end'>;
+  return borrowed.pointAt(borrowed, start, end);
 }
 
 /**
@@ -47,7 +61,15 @@ export function packPooled(value: unknown): Uint8Array {
  * @throws Error if the bytes cannot be decoded.
  */
 export function unpack(bytes: Uint8Array): unknown {
-  const reader = new PackedReader(bytes);
+  return onlyValueOf(new PackedReader(bytes));
+}
+
+/** Like {@link unpack}, but the result shares no memory with the bytes. */
+export function unpackCopy(bytes: Uint8Array): unknown {
+  return onlyValueOf(new PackedReader(bytes, 'copies'));
+}
+
+function onlyValueOf(reader: PackedReader): unknown {
   const value = reader.value();
   if (!reader.isAtEnd) throw new RangeError('unexpected bytes after the packed value');
   return value;

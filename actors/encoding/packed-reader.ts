@@ -47,6 +47,7 @@ export class PackedReader {
   readonly all: Span;
   position = 0;
   readonly #source: Uint8Array;
+  readonly #binaries: 'views' | 'copies';
   readonly #view: DataView;
   /**
    * Limits the total length of allocated arrays. Each item takes at least one byte, so larger declared
@@ -54,9 +55,11 @@ export class PackedReader {
    */
   #itemsLeft: number;
 
-  constructor(bytes: Uint8Array) {
+  /** @param binaries Whether decoded binaries are views into the source, or copies. */
+  constructor(bytes: Uint8Array, binaries: 'views' | 'copies' = 'views') {
     this.all = new Span(bytes);
     this.#source = bytes;
+    this.#binaries = binaries;
     this.#view = this.all.view;
     this.#itemsLeft = bytes.length;
   }
@@ -65,10 +68,7 @@ export class PackedReader {
     return this.position === this.all.end;
   }
 
-  /**
-   * Decodes the next value. Each value may be decoded only once. Binaries in the result are views into the
-   * source.
-   */
+  /** Decodes the next value. Each value may be decoded only once. */
   value(): unknown {
     const tag = this.#view.getUint8(this.position);
     if (tag < FIXMAP) return this.#unsigned(0);
@@ -149,7 +149,7 @@ export class PackedReader {
     if (tag < FIXARRAY) return this.#object(this.#unsigned(0) - FIXMAP);
     if (tag >= NEGATIVE_FIXINT) return this.#unsigned(0) - 256;
     if (tag >= MAP_16) return this.#object(this.#unsigned(2 << (tag - MAP_16)));
-    if (isBinaryTag(tag)) return this.#source.subarray(this.skip(this.binaryLength()), this.position);
+    if (isBinaryTag(tag)) return this.#binary();
     switch (tag) {
       case NIL:
         this.position += 1;
@@ -184,6 +184,11 @@ export class PackedReader {
       },
     );
     return first;
+  }
+
+  #binary(): Uint8Array {
+    const view = this.#source.subarray(this.skip(this.binaryLength()), this.position);
+    return this.#binaries === 'views' ? view : new Uint8Array(view);
   }
 
   #array(length: number): unknown[] {

@@ -27,6 +27,12 @@ export class CopyTooLargeError extends RangeError {
   }
 }
 
+type Fields = Record<string, unknown>;
+
+/** V8 removes this check from a `for...in` loop, which unlike `Object.entries` allocates nothing. */
+// biome-ignore lint/suspicious/noShadowRestrictedNames: it is that method.
+const { hasOwnProperty } = Object.prototype;
+
 /** The state of one deep copy. */
 interface CopyState {
   readonly isAnswer: boolean;
@@ -46,8 +52,9 @@ function estimateObject(value: object): number {
   } else if (isBinary(value)) {
     bytes += value.byteLength;
   } else {
-    for (const [key, item] of Object.entries(value))
-      bytes += OVERHEAD_BYTES + key.length + estimateBytes(item);
+    const fields = value as Fields;
+    for (const key in fields)
+      if (hasOwnProperty.call(fields, key)) bytes += OVERHEAD_BYTES + key.length + estimateBytes(fields[key]);
   }
   return bytes;
 }
@@ -83,7 +90,7 @@ export function detachBinaries(decoded: unknown): unknown {
     for (let index = 0; index < decoded.length; index++)
       if (typeof decoded[index] === 'object') decoded[index] = detachBinaries(decoded[index]);
   } else {
-    const fields = decoded as Record<string, unknown>;
+    const fields = decoded as Fields;
     for (const key in fields) if (typeof fields[key] === 'object') fields[key] = detachBinaries(fields[key]);
   }
   return decoded;
@@ -167,11 +174,13 @@ function copyObject(value: object, depth: number, state: CopyState): unknown {
         `a ${nameOfClass(value)} has getters or private state, and no toJSON, so it is not plain data`,
       );
   }
-  const copy: Record<string, unknown> = {};
-  for (const [key, item] of Object.entries(value)) {
+  const fields = value as Fields;
+  const copy: Fields = {};
+  for (const key in fields) {
+    if (!hasOwnProperty.call(fields, key)) continue;
     if (key === '__proto__') throw new TypeError('"__proto__" cannot be a key of plain data');
     count(OVERHEAD_BYTES + key.length + SLOT_BYTES, state);
-    copy[wellFormed(key)] = copyOf(item, depth, state);
+    copy[wellFormed(key)] = copyOf(fields[key], depth, state);
   }
   return copy;
 }

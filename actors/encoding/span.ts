@@ -1,8 +1,9 @@
-import { Buffer } from 'node:buffer';
+import { Buffer, isAscii } from 'node:buffer';
 
 /** Up to this size a loop copies faster than a call into Node.js. */
 const LOOPED_BYTES_MAX = 512;
 const NO_BYTES = Buffer.alloc(0);
+const NO_VIEW = new DataView(NO_BYTES.buffer, 0, 0);
 
 /**
  * A movable range of a buffer. Hot paths reuse one span for every record or operation, because creating a
@@ -17,7 +18,7 @@ export class Span {
 
   constructor(bytes: Uint8Array = NO_BYTES) {
     this.bytes = asBuffer(bytes);
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.view = bytes === NO_BYTES ? NO_VIEW : new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.end = bytes.length;
   }
 
@@ -116,6 +117,7 @@ export class Span {
   }
 
   isAscii(): boolean {
+    if (this.length > LOOPED_BYTES_MAX) return isAscii(this.bytes.subarray(this.start, this.end));
     const { view, end } = this;
     let position = this.start;
     let bits = 0;

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { pack, unpack } from '../../encoding/codec.ts';
+import { pack, packBorrowed, unpackCopy } from '../../encoding/codec.ts';
 import { STR_32 } from '../../encoding/packed-reader.ts';
 import { plainCopy } from '../../encoding/plain-data.ts';
 import type { Span } from '../../encoding/span.ts';
@@ -17,7 +17,27 @@ export const TEXT_HEADER_BYTES = 5;
 export type Packable = string | Uint8Array;
 
 export function packable(value: unknown): Packable {
-  return typeof value === 'string' && value.length <= TEXT_LENGTH_MAX ? value : pack(value);
+  return isShortText(value) ? value : pack(value);
+}
+
+/** Like {@link packable}, but faster. The bytes may be part of Node.js's buffer pool, so use {@link keepable} to retain them. */
+export function transientPackable(value: unknown): Packable {
+  if (isShortText(value)) return value;
+  const packed = packBorrowed(value);
+  const copy = Buffer.allocUnsafe(packed.length);
+  packed.bytes.copy(copy, 0, packed.start, packed.end);
+  return copy;
+}
+
+/** Returns a value that retains no other memory. */
+export function keepable(value: Packable): Packable {
+  return typeof value === 'string' || value.length === value.buffer.byteLength
+    ? value
+    : new Uint8Array(value);
+}
+
+function isShortText(value: unknown): value is string {
+  return typeof value === 'string' && value.length <= TEXT_LENGTH_MAX;
 }
 
 /** Returns the payload size of a value, or 0 for null, which stands for a deleted key. */
@@ -45,7 +65,7 @@ export function writeTextHeader({ view, start }: Span, bytes: number): number {
   return start + TEXT_HEADER_BYTES;
 }
 
-/** Returns whether {@link readPayload} can decode the bytes. */
+/** Returns whether {@link readPayload} decodes the bytes to plain data. */
 export function isPayload(bytes: Buffer, start: number, end: number): boolean {
   if (bytes[start] === STR_32) {
     return (
@@ -53,7 +73,7 @@ export function isPayload(bytes: Buffer, start: number, end: number): boolean {
     );
   }
   try {
-    readPayload(bytes, start, end);
+    plainCopy(readPayload(bytes, start, end), Number.POSITIVE_INFINITY);
     return true;
   } catch {
     return false;
@@ -68,9 +88,5 @@ export function readPayload(bytes: Buffer, start: number, end: number): unknown 
 
 /** Returns a copy of the value that was passed to {@link packable}. */
 export function unpacked(packed: Packable): unknown {
-  if (typeof packed === 'string') return packed;
-  const value = unpack(packed);
-  // Copy the value, because binary data in it would be a view of `packed`. No size limit applies: anything
-  // stored must be readable.
-  return typeof value === 'object' ? plainCopy(value, Number.POSITIVE_INFINITY) : value;
+  return typeof packed === 'string' ? packed : unpackCopy(packed);
 }

@@ -15,7 +15,7 @@ import { EmptyRanges } from './empty-ranges.ts';
 import { compareKeys, keyAfter, mergeEntries } from './key-order.ts';
 import { hashOf } from './record-index.ts';
 import { RECORD_KEY_BYTES_MAX, RecordMemory } from './record-memory.ts';
-import { type Packable, packable } from './record-payload.ts';
+import { type Packable, transientPackable } from './record-payload.ts';
 import { SortedKeys } from './sorted-keys.ts';
 
 /**
@@ -465,14 +465,14 @@ function fits(key: string): boolean {
 }
 
 /**
- * Validates a write and encodes its value. Returns null for a deletion.
+ * Validates a write and encodes its value with {@link transientPackable}. Returns null for a deletion.
  * @throws RangeError if the key or the value is too large for a record; TypeError if the value is not plain
  * data.
  */
 export function checkedWrite(key: string, value: unknown): Packable | null {
   checkKey(key);
   if (value === undefined) return null;
-  const packed = packable(plainCopy(value));
+  const packed = transientPackable(plainCopy(value));
   if (typeof packed === 'string' || packed.byteLength <= RECORD_BYTES_MAX) return packed;
   throw new RangeError(
     `the value of "${key}" has ${packed.byteLength} bytes when encoded, over the limit of ${RECORD_BYTES_MAX}`,

@@ -22,6 +22,7 @@ import { liveBytesOf, statsOf } from './environment-stats.ts';
 import { Database } from './lmdb.ts';
 import { LmdbView } from './lmdb-view.ts';
 import { bytesOf, type PackedTransaction, packTransaction } from './packed-transaction.ts';
+import { releaseBytes } from './release-bytes.ts';
 
 /**
  * How long a read waits for a checkpoint. The disk thread runs as long as its host, so a longer wait means
@@ -204,6 +205,7 @@ export class LmdbJournal implements Journal {
       return;
     }
     const nowMs = realClock.now();
+    for (const { runs } of entries) for (const run of runs) releaseBytes(run);
     if (nowMs - sinceMs > STALL_MS) this.#stalledMs = nowMs;
     if (flushTimes !== undefined) noteFlush(flushTimes, nowMs - sinceMs);
     this.#flushes += 1;

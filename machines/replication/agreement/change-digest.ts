@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { checksumOf } from '../../../actors/encoding/checksum.ts';
-import { pack } from '../../../actors/encoding/codec.ts';
+import { packBorrowed } from '../../../actors/encoding/codec.ts';
 import type { Span } from '../../../actors/encoding/span.ts';
 import type { Packable } from '../../../actors/storage/cache/record-payload.ts';
 import type { FailedOperation } from '../../shared/refusal.ts';
@@ -59,8 +59,12 @@ export class ChangeDigest {
 
   /** Records the result of an operation, which must be plain data. */
   noteResult(result: unknown): void {
-    if (typeof result === 'boolean') this.#note(result ? TRUE : FALSE, 0);
-    else this.#note(PACKED, crc32(pack(result)));
+    if (typeof result === 'boolean') {
+      this.#note(result ? TRUE : FALSE, 0);
+      return;
+    }
+    const packed = packBorrowed(result);
+    this.#note(PACKED, checksumOf(packed, packed.start, packed.end));
   }
 
   /**

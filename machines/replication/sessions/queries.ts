@@ -61,19 +61,22 @@ function attempt<Result>(work: () => Result): Result | undefined {
 
 function answerEach(id: number, queries: readonly ApplicationQuery[], state: QueriedState): Answers[] {
   const answers: Answer[] = [];
+  const sizes: number[] = [];
   let bytes = 0;
-  for (const [name, query] of queries) {
+  for (const { 0: name, 1: query } of queries) {
     const answer = answerTo(name, query, state);
-    bytes += estimateBytes(answer[0]);
+    const size = estimateBytes(answer[0]);
+    bytes += size;
     if (bytes > ANSWERS_BYTES_MAX && answers.length > 0) break;
-    answers.push(answer);
+    answers.push(limited(name, answer, size));
+    sizes.push(answers.at(-1) === answer ? size : 0);
   }
-  const messages = partsBySize(answers, ([answer]) => estimateBytes(answer)).map(
+  const messages = partsBySize(sizes, (size) => size).map(
     ({ from, items, bytes }): Answers => ({
       type: 'answers',
       id,
       first: from,
-      answers: items,
+      answers: answers.slice(from, from + items.length),
       ...sizeMark(bytes),
     }),
   );
@@ -89,7 +92,7 @@ export function answerIfNewer(watcher: Watcher, state: ReplicatedState): Followe
   const version = state.version(watcher.application);
   // The version of an unknown application would never change, so its error is not held back.
   if (version <= watcher.newerThan && state.known.has(watcher.application)) return undefined;
-  const answer = answerTo(watcher.application, watcher.query, state);
+  const answer = limited(watcher.application, answerTo(watcher.application, watcher.query, state));
   return { type: 'followed', id: watcher.id, answer, version };
 }
 
@@ -99,15 +102,19 @@ export function answerIfNewer(watcher: Watcher, state: ReplicatedState): Followe
  */
 function answerTo(name: string, query: unknown, state: QueriedState): Answer {
   try {
-    const answer = responseCopy(notAsync(state.query(name, query)));
-    const bytes = packedBytesOver(RESULT_BYTES_MAX, answer);
-    return bytes === undefined ? [answer] : tooLargeAnswer(name, bytes);
+    return [responseCopy(notAsync(state.query(name, query)))];
   } catch (error) {
     if (isCorruption(error)) throw error;
     if (isInstanceOf(error, CopyTooLargeError)) return tooLargeAnswer(name);
     const failure = failureOf(name, error, 'SYNOD_QUERY_FAILED');
     return [undefined, failure.code, ...failure.explain('caller')];
   }
+}
+
+/** Replaces an answer that is too large to send with an error. */
+function limited(name: string, answer: Answer, estimatedBytes = estimateBytes(answer[0])): Answer {
+  const bytes = packedBytesOver(RESULT_BYTES_MAX, answer[0], estimatedBytes);
+  return bytes === undefined ? answer : tooLargeAnswer(name, bytes);
 }
 
 function tooLargeAnswer(name: string, bytes?: number): Answer {

@@ -1,5 +1,5 @@
 import type { Address } from '../../../actors/core/address.ts';
-import type { Packable } from '../../../actors/storage/cache/record-payload.ts';
+import { keepable, type Packable } from '../../../actors/storage/cache/record-payload.ts';
 import { Queue } from '../../shared/queue.ts';
 import { bytesOfWrite, type FeedEntry, type WatchedRange } from './messages.ts';
 import { RangeIndex } from './range-index.ts';
@@ -64,7 +64,11 @@ export class ChangeFeeds {
       },
       mayMatch: (key) => index.mayMatch(key),
       noteWrite: (key, value, position) => {
-        for (const { feed } of index.matching(key)) this.#record(feed, application, position, key, value);
+        let kept = value;
+        for (const { feed } of index.matching(key)) {
+          kept &&= keepable(kept);
+          this.#record(feed, application, position, key, kept);
+        }
       },
     };
   }

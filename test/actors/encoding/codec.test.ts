@@ -1,6 +1,15 @@
 import { expect } from 'chai';
 import type { Envelope } from '../../../actors/core/address.ts';
-import { FRAME_BYTES_MAX, pack, packFrames, unpack, unpackFrame } from '../../../actors/encoding/codec.ts';
+import {
+  FRAME_BYTES_MAX,
+  pack,
+  packBorrowed,
+  packFrames,
+  packPooled,
+  unpack,
+  unpackCopy,
+  unpackFrame,
+} from '../../../actors/encoding/codec.ts';
 
 const envelope = (number: number, fields: object = {}): Envelope => ({
   to: '1/role',
@@ -35,6 +44,24 @@ describe('pack', () => {
   it('round-trips an object with fields named constructor and toJSON', () => {
     const value = [{ inner: { constructor: 'Ferrari', toJSON: true } }];
     expect(unpack(pack(value))).to.deep.equal(value);
+  });
+
+  it("leaves earlier results intact, except a borrowed one, while msgpackr's buffer fills and grows", () => {
+    const values = Array.from({ length: 60 }, (_, index) => ({ index, text: 'x'.repeat(index ** 3) }));
+    const results = values.flatMap((value) => {
+      const { bytes, start, end } = packBorrowed(value);
+      expect(unpack(bytes.subarray(start, end))).to.deep.equal(value);
+      return [packPooled(value), pack(value)];
+    });
+    expect(results.map(unpack)).to.deep.equal(values.flatMap((value) => [value, value]));
+  });
+
+  it('is reversed by `unpackCopy` into binaries that have their own memory', () => {
+    const bytes = Buffer.from(pack({ list: [Uint8Array.of(1, 2)] }));
+    const value = unpackCopy(bytes) as { list: Uint8Array[] };
+    bytes.fill(0);
+    expect(value).to.deep.equal({ list: [Uint8Array.of(1, 2)] });
+    expect(value.list[0]!.constructor).to.equal(Uint8Array);
   });
 
   it('round-trips an object with more than 65,535 fields', () => {

@@ -85,6 +85,14 @@ describe('plain data', () => {
     expect(estimateBytes([{ a: 'x'.repeat(1000) }])).to.be.within(1000, 1200);
   });
 
+  it('ignores a field that a library has added to Object.prototype', () => {
+    const bytes = estimateBytes({ own: 1 });
+    Reflect.set(Object.prototype, 'inherited', 1);
+    const seen = [Object.keys(plainCopy({ own: 1 }) as object), estimateBytes({ own: 1 })];
+    Reflect.deleteProperty(Object.prototype, 'inherited');
+    expect(seen).to.deep.equal([['own'], bytes]);
+  });
+
   it('writes a payload as msgpack of exactly the size that payloadBytes returns', async () => {
     const value = fc.oneof(plainData, fc.string({ unit: 'binary', maxLength: 700 }));
     await fc.assert(

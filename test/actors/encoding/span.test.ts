@@ -26,6 +26,14 @@ describe('Span', () => {
     }
   });
 
+  it('detects a non-ASCII byte only within a long span', () => {
+    const isAscii = (offset: number): boolean => {
+      const all = new Span(Buffer.alloc(1000, 2).fill(128, offset, offset + 1));
+      return new Span().pointAt(all, 1, 999).isAscii();
+    };
+    expect([0, 1, 998, 999].map(isAscii)).to.deep.equal([true, false, false, true]);
+  });
+
   it('detects a non-ASCII, escaped or differing byte at every offset', () => {
     const plain = new Span(Buffer.alloc(23, 2));
     for (let offset = 0; offset < plain.length; offset++) {

@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { realClock } from '../../../../actors/platform/real-time.ts';
 import { Disk } from '../../../../actors/storage/disk/disk.ts';
 import { LmdbJournal } from '../../../../actors/storage/lmdb/lmdb-journal.ts';
+import { packRun } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { withFs } from '../changed-fs.ts';
 
@@ -51,6 +52,17 @@ describe('a node that writes its own write-ahead log', () => {
     port.close();
     await disk.close();
     expect(await found(folder())).to.deep.equal(Array.from({ length: 25 }, (_, index) => index + 1));
+  });
+
+  it('frees a large transaction as soon as it is on disk', async () => {
+    const disk = new Disk(2 ** 30);
+    const { port } = await disk.open(folder(), 'test');
+    const journal = new LmdbJournal(folder(), port, { flushesItself: true, failed });
+    const packed = packRun([{ key: ['k', 1], value: VALUE }]);
+    await new Promise<void>((resolve) => journal.commit([{ packed }], resolve));
+    port.close();
+    await disk.close();
+    expect([packed.buffer.detached, await found(folder())]).to.deep.equal([true, [1]]);
   });
 
   it('delegates flushes to the disk thread after a stall, and resumes them after a period without stalls', async () => {
