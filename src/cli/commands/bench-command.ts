@@ -29,16 +29,17 @@ import {
 import { benchSends, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
 import { BENCH_OPERATIONS, BENCH_PEERS, type BenchPeer, bench } from '../../tools/bench/bench.ts';
 import { benchEventual, EVENTUAL_OPERATIONS } from '../../tools/bench/eventual-bench.ts';
-import { hasEtcd } from '../../tools/bench/peers/etcd.ts';
-import { drawPlot, PLOT_FILE } from '../../tools/bench/plot.ts';
 import {
   APPLICATION_OPERATIONS,
+  COORDINATION_OPERATIONS,
   RATED_OPERATIONS,
-  type RateRow,
   STORE_OPERATIONS,
-} from '../../tools/bench/rates.ts';
+} from '../../tools/bench/operations/operations.ts';
+import { hasEtcd } from '../../tools/bench/peers/etcd.ts';
+import { drawPlot, PLOT_FILE } from '../../tools/bench/plot.ts';
+import type { RateRow } from '../../tools/bench/rates.ts';
 import { benchSimulation } from '../../tools/bench/simulation-bench.ts';
-import { KEY_COUNT } from '../../tools/bench/workload.ts';
+import { KEY_COUNT, VALUE_BYTES } from '../../tools/bench/workload.ts';
 import {
   choiceOf,
   nameOfChoice,
@@ -87,7 +88,7 @@ const VALUE_BYTES_MAX = 256 * 1024;
 
 /** Paxos Commit is measured as `2pc` with a replicated coordinator. */
 type BenchProtocol = Exclude<SimulatedProtocolName, 'paxos-commit'>;
-const LOG_OPERATIONS = [...BENCH_OPERATIONS, 'simulation'] as const;
+const LOG_OPERATIONS = [...BENCH_OPERATIONS.filter((name) => name !== 'transaction'), 'simulation'] as const;
 const ON_ANY_STORAGE = ['overload', ...BACKLOG_OPERATIONS] as const;
 const ACTOR_OPERATIONS = [
   ...COMPARED_WORKLOADS,
@@ -98,7 +99,7 @@ const ACTOR_OPERATIONS = [
   ...ON_ANY_STORAGE,
   ...POSTGRES_OPERATIONS,
 ] as const;
-const ALL_OPERATIONS = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS] as const;
+const ALL_OPERATIONS = [...LOG_OPERATIONS, 'transaction', 'workload', ...ACTOR_OPERATIONS] as const;
 type AnyOperation = (typeof ALL_OPERATIONS)[number];
 
 interface BenchArguments {
@@ -115,9 +116,9 @@ interface BenchArguments {
   readonly operations?: readonly AnyOperation[];
   readonly topologies: readonly WorkloadTopology[];
   readonly commands: readonly number[];
-  readonly valueBytes: readonly number[];
+  readonly valueBytes?: readonly number[];
   readonly inFlight?: readonly number[];
-  readonly keys: number;
+  readonly keys?: number;
   readonly actors: number;
   readonly seconds?: number;
   readonly rounds: number;
@@ -138,7 +139,9 @@ type CommandArguments = Omit<BenchArguments, 'protocol'> &
 const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'ycsb-a',
   'ycsb-b',
+  ...COORDINATION_OPERATIONS,
   ...APPLICATION_OPERATIONS,
+  'transaction',
   'failover',
   'restart',
   'simulation',
@@ -152,7 +155,7 @@ const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
   paxos: LOG_OPERATIONS,
   raft: LOG_OPERATIONS,
   // No failover, because only node 0 can be the leader.
-  '2pc': [...STORE_OPERATIONS, 'restart'],
+  '2pc': [...STORE_OPERATIONS, 'transaction', 'restart'],
   eventual: EVENTUAL_OPERATIONS,
   actors: ACTOR_OPERATIONS,
 };
@@ -161,8 +164,9 @@ const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
 export function benchCommand(setExitStatus: (status: number) => void): Command {
   const command = new Command('bench')
     .description(
-      'Measure durable writes and reads in a closed loop (16-byte keys, 100-byte values), and their cost in messages and ' +
-        'journal flushes. Also measures `synod generate` workloads for the eventual store, and durable and replicated actors beside XState + SQLite. ' +
+      'Measure durable writes and reads in a closed loop, and their cost in messages and journal flushes. --operations adds ' +
+        'compare-and-set, scans, locks, watches, transactions and the calls of an application, in alternating rounds. ' +
+        'Also measures `synod generate` workloads for the eventual store, and durable and replicated actors beside XState + SQLite. ' +
         'For your own protocol, measures its workload and checks the recorded history.',
     )
     .option(
@@ -173,7 +177,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     )
     .addOption(
       applicationOption(
-        `measure ${APPLICATION_OPERATIONS.join(' and ')} with the samples of this module, which exports a result of defineWorkload`,
+        `measure ${APPLICATION_OPERATIONS.join(' and ')} with the samples of this module, which exports a result of defineWorkload (default: a built-in sample application)`,
       ),
     )
     .option(
@@ -201,10 +205,14 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     )
     .option(
       '--in-flight <list>',
-      `numbers of concurrent operations (default: ${IN_FLIGHT.join(',')}; actors: ${WORKLOADS_IN_FLIGHT.join(',')}; a module: its clients)`,
+      `numbers of concurrent operations, or of competitors for the lock (default: ${IN_FLIGHT.join(',')}; actors: ${WORKLOADS_IN_FLIGHT.join(',')}; a module: its clients)`,
       numberList('--in-flight', IN_FLIGHT_MAX),
     )
-    .option('--keys <number>', 'number of keys', integer('--keys', 1, KEYS_MAX), KEY_COUNT)
+    .option(
+      '--keys <number>',
+      `number of 16-byte keys for each value size (default: ${KEY_COUNT}, or fewer if their values would exceed 100 MB)`,
+      integer('--keys', 1, KEYS_MAX),
+    )
     .option(
       '--actors <number>',
       'number of actors for the "many" and "takeover" operations, and at most for "backlog" and "recovery"',
@@ -233,9 +241,8 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     ])
     .option(
       '--value-bytes <list>',
-      'value sizes for workloads',
-      numberList('--value-bytes', VALUE_BYTES_MAX),
-      [WORKLOAD_DEFAULTS.valueBytes],
+      `value sizes; each operation that has a value is measured with each size (default: ${VALUE_BYTES})`,
+      (text) => [...new Set(numberList('--value-bytes', VALUE_BYTES_MAX)(text))],
     )
     .option('--data <folder>', 'measure on the disk that holds this folder (default: the temporary folder)')
     .option(
@@ -300,18 +307,19 @@ async function withApplication(options: BenchArguments, module: string | undefin
     throw new UsageError(
       '--operations simulation measures only the built-in protocols. `synod simulate` prints the rate of others',
     );
-  const requested = among(options.operations ?? [], APPLICATION_OPERATIONS);
-  if (module === undefined) {
-    if (requested.length > 0) throw new UsageError(`--operations ${requested[0]} requires --application`);
-    return options;
-  }
+  if (module === undefined) return options;
+  const requested = among(options.operations ?? APPLICATION_OPERATIONS, APPLICATION_OPERATIONS);
+  if (options.valueBytes !== undefined && requested.length > 0)
+    throw new UsageError(
+      '--value-bytes does not apply to --application, whose samples contain their own values',
+    );
   const other = options.protocol.find((name) => !Object.hasOwn(PROTOCOLS, name));
   if (other !== undefined) throw new NoApplicationsError(other);
   if (options.peer !== undefined)
     throw new UsageError('--peer cannot be combined with --application, which only Synod runs');
   const user = await loadWorkloads(module);
   const hasQueries = user.workloads.some(({ queries }) => queries.length > 0);
-  if (!hasQueries && requested.includes('query'))
+  if (!hasQueries && options.operations?.includes('query'))
     throw new UsageError('--operations query requires a workload with `queries`');
   return { operations: hasQueries ? APPLICATION_OPERATIONS : ['execute'], ...options, user };
 }
@@ -350,6 +358,7 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
     throw new UsageError(`--postgres and --operations ${POSTGRES_OPERATIONS.join(', ')} require each other`);
   checkPeer(options);
   checkTestbed(options);
+  checkValueBytes(options);
   const systems = options.protocol.flatMap((name): MeasuredKind[] => {
     if (name === 'actors') return [{ protocol: name }];
     const coordinators = name === '2pc' ? options.coordinator : undefined;
@@ -414,6 +423,19 @@ function checkTestbed({ testbed, protocol, peer, operations = [] }: BenchArgumen
     throw new UsageError(`--operations ${local} is measured only on this machine. Omit it, or omit --on`);
 }
 
+/** @throws UsageError if `--value-bytes` is combined with a measurement that would ignore it. */
+function checkValueBytes({ valueBytes, protocol, operations }: BenchArguments): void {
+  if (valueBytes === undefined) return;
+  if (protocol.includes('actors'))
+    throw new UsageError(
+      '--value-bytes does not apply to --protocol actors, whose workloads have fixed sizes',
+    );
+  if (operations?.includes('simulation'))
+    throw new UsageError('--value-bytes does not apply to --operations simulation. Measure that separately');
+  if (operations?.every((name) => name === 'lock'))
+    throw new UsageError('--value-bytes does not apply to --operations lock, which has no value');
+}
+
 function isRate(row: AnyRow): row is RateRow {
   return RATED_OPERATIONS.some((operation) => operation === row.operation) && row.protocol !== 'eventual';
 }
@@ -447,6 +469,7 @@ async function* rowsOf(
     const plan = {
       ...planOf(shared, IN_FLIGHT),
       ...kind,
+      valueBytes: options.valueBytes ?? [VALUE_BYTES],
       nodes: nodes ?? nodesOn(testbed, protocol === '2pc' ? 4 : 3),
     };
     const operations = among(requested, BENCH_OPERATIONS);
@@ -490,11 +513,16 @@ function eventualRows(
 ): AsyncIterable<AnyRow> {
   const workloads = options.topologies.flatMap((topology) =>
     options.commands.flatMap((commands) =>
-      options.valueBytes.map((valueBytes) => ({ topology, commands, valueBytes })),
+      (options.valueBytes ?? [WORKLOAD_DEFAULTS.valueBytes]).map((valueBytes) => ({
+        topology,
+        commands,
+        valueBytes,
+      })),
     ),
   );
   const operations = among(requested, EVENTUAL_OPERATIONS);
-  return benchEventual({ ...planOf(options, IN_FLIGHT), nodes, operations, workloads });
+  const { valueBytes = [VALUE_BYTES] } = options;
+  return benchEventual({ ...planOf(options, IN_FLIGHT), nodes, valueBytes, operations, workloads });
 }
 
 /** Adds the defaults of a benchmark to the arguments, which take precedence. */
@@ -524,7 +552,9 @@ function operationsOf(
     throw new UsageError(
       `--operations: ${protocol} does not support ${unknown}. Use one of ${known.join(', ')}`,
     );
-  return requested ?? known.filter((operation) => !OPTIONAL_OPERATIONS.includes(operation));
+  // A repeated operation would use the same keys twice.
+  if (requested !== undefined) return [...new Set(requested)];
+  return known.filter((operation) => !OPTIONAL_OPERATIONS.includes(operation));
 }
 
 function listOf<Name extends string>(

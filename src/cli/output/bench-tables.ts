@@ -10,9 +10,9 @@ import { type ActorRow, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
 import type { BenchRow } from '../../tools/bench/bench.ts';
 import type { Measurement } from '../../tools/bench/closed-loop.ts';
 import type { EventualBenchRow } from '../../tools/bench/eventual-bench.ts';
+import { RATED_OPERATIONS } from '../../tools/bench/operations/operations.ts';
 import type { FaultRow, ProgramRow } from '../../tools/bench/programs/program-bench.ts';
 import type { RateRow } from '../../tools/bench/rates.ts';
-import { RATED_OPERATIONS } from '../../tools/bench/rates.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
 import { nameOfChoice } from '../../tools/built-in-protocols.ts';
 
@@ -127,12 +127,14 @@ export function drawRows(rows: readonly AnyRow[]): string {
     drawTable(rowsOf('failover'), [
       ['protocol', (row) => row.protocol],
       ['failover, in flight', (row) => row.inFlight],
+      ['value bytes', (row) => grouped(row.valueBytes)],
       ['median ms', (row) => row.medianMs.toFixed(0)],
       ['worst ms', (row) => row.worstMs.toFixed(0)],
     ]),
     drawTable(rowsOf('restart'), [
       ['protocol', (row) => row.protocol],
       ['restart, keys', (row) => grouped(row.keys)],
+      ['value bytes', (row) => grouped(row.valueBytes)],
       ['median ms', (row) => grouped(row.medianMs)],
       ['worst ms', (row) => grouped(row.worstMs)],
     ]),
@@ -249,16 +251,31 @@ function grouped(number: number): string {
 }
 
 export function drawRates(rows: readonly (RateRow | ProgramRow)[]): string {
+  type RateColumn = Column<RateRow | ProgramRow>;
+  const ifFilled = (...columns: readonly RateColumn[]): RateColumn[] =>
+    columns.filter(([, cellOf]) => rows.some(cellOf));
   return drawTable(rows, [
     ['protocol', nameOfChoice],
     ['operation', (row) => row.operation],
+    ...ifFilled(['value\nbytes', (row) => row.valueBytes && grouped(row.valueBytes)]),
     ['in flight', (row) => row.inFlight],
     ['per second', (row) => grouped(row.perSecond)],
     ...LATENCIES,
     ['messages', (row) => row.messages?.toFixed(2)],
     ['flushes', (row) => row.flushes?.toFixed(2)],
     ['MB', (row) => ('memoryMb' in row ? row.memoryMb : undefined)],
+    ...ifFilled(
+      ['rate /\nwrite', (row) => ratio(row.writeRatio)],
+      ['rate /\nread', (row) => ratio(row.readRatio)],
+      ['rate /\npeer', (row) => ratio(row.peerRatio)],
+    ),
   ]);
+}
+
+/** Formats a ratio with two decimals, or with two significant digits if it is small. */
+function ratio(value: number | undefined): string | undefined {
+  if (value === undefined) return undefined;
+  return value < 0.1 ? value.toPrecision(2) : value.toFixed(2);
 }
 
 /** Returns the table of a script of faults, which shows how the load has fared during each command. */

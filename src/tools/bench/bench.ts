@@ -3,7 +3,6 @@ import type { JournalKind } from '../../../actors/storage/memory.ts';
 import type { Hosting } from '../../cluster/create-on-hosts.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import type { CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
-import { repeat } from './closed-loop.ts';
 import { FAILOVER_IN_FLIGHT } from './failover.ts';
 import { median, rounded } from './figures.ts';
 import {
@@ -12,19 +11,12 @@ import {
   openTransactions,
   type SystemPlan,
 } from './measured-system.ts';
+import { RATED_OPERATIONS, type RatedOperation } from './operations/operations.ts';
+import { FILL_IN_FLIGHT, fill, prepareTrials } from './operations/prepare-trials.ts';
 import { openEtcd } from './peers/etcd.ts';
-import {
-  type Contestant,
-  measureRates,
-  RATED_OPERATIONS,
-  type RatedOperation,
-  type RateRow,
-  warmUp,
-} from './rates.ts';
+import { type Contestant, measureRates, type RateRow, warmUp } from './rates.ts';
 import type { TurnOptions } from './turns.ts';
-import { KEY_COUNT, makeWorkload, type Workload } from './workload.ts';
-
-const LOAD_IN_FLIGHT = 1024;
+import { defaultKeyCount, makeWorkload, type Workload } from './workload.ts';
 
 /**
  * The available measurements: operation throughput, failover time after the leader is killed, and restart
@@ -55,8 +47,10 @@ export interface BenchOptions
   readonly peer?: BenchPeer;
   readonly operations: readonly BenchOperation[];
   readonly inFlight: readonly number[];
-  /** The number of distinct keys. */
-  readonly keys: number;
+  /** Each operation that has a value is measured with each of these sizes. */
+  readonly valueBytes: readonly number[];
+  /** The number of distinct keys for each value size. By default, large values have fewer. */
+  readonly keys?: number | undefined;
   /** Whether the journals are on disk or in memory. */
   readonly journal: JournalKind;
   /** An existing empty folder on the disk to measure, for the nodes' data. Unused with `memory` journals, and on a testbed. */
@@ -67,6 +61,7 @@ export interface BenchOptions
 export interface FailoverRow {
   readonly protocol: BenchProtocol;
   readonly operation: 'failover';
+  readonly valueBytes: number;
   readonly inFlight: number;
   readonly medianMs: number;
   readonly worstMs: number;
@@ -76,6 +71,7 @@ export interface FailoverRow {
 export interface RestartRow {
   readonly protocol: BenchProtocol;
   readonly operation: 'restart';
+  readonly valueBytes: number;
   readonly keys: number;
   readonly medianMs: number;
   readonly worstMs: number;
@@ -85,27 +81,40 @@ export type BenchRow = RateRow | FailoverRow | RestartRow;
 
 /**
  * Starts and measures a cluster, and the peer system if there is one. Yields each row as soon as it is ready.
- * Restarts are measured last.
+ * The rates come first, by the number of operations in flight. Failovers and restarts follow.
  */
 export async function* bench(options: BenchOptions): AsyncGenerator<BenchRow> {
-  const { operations, inFlight, progress, signal } = options;
-  const running = operations.filter((operation) => operation !== 'restart');
-  const parts = operations.reduce((sum, operation) => sum + (isRated(operation) ? inFlight.length : 1), 0);
-  const workload = makeWorkload(options.keys);
+  const { operations, inFlight, valueBytes, keys, progress, signal } = options;
+  const rated = operations.filter(isRated);
+  const levels = rated.length > 0 ? inFlight : [];
+  const workloadsOf = (operation: BenchOperation): Workload[] =>
+    operations.includes(operation)
+      ? valueBytes.map((bytes) => makeWorkload(keys ?? defaultKeyCount(bytes), bytes))
+      : [];
+  const failovers = workloadsOf('failover');
+  const restarts = workloadsOf('restart');
+  const parts = levels.length + failovers.length + restarts.length;
   let finished = 0;
   const report = (activity: string, part: number) => {
     signal.throwIfAborted();
     progress(activity, (finished + part) / parts);
   };
   report('starting', 0);
-  if (running.length > 0) {
-    for await (const row of rowsOfRunning(running, options, workload, report)) {
-      yield row;
-      // A peer's row belongs to the same step, so it does not count towards progress.
-      if (row.protocol === options.protocol) finished++;
+  if (parts > restarts.length) {
+    await using system = await openSystem(planOf(options), options.protocol);
+    for await (const rows of rateRows(system, rated, { ...options, progress: report })) {
+      yield* rows;
+      finished++;
+    }
+    for (const workload of failovers) {
+      yield await failoverRow(system, workload, options, report);
+      finished++;
     }
   }
-  if (running.length < operations.length) yield await restartRow(options, workload, report);
+  for (const workload of restarts) {
+    yield await restartRow(options, workload, report);
+    finished++;
+  }
 }
 
 type ReportProgress = TurnOptions['progress'];
@@ -114,44 +123,30 @@ function isRated(operation: BenchOperation): operation is RatedOperation {
   return RATED_OPERATIONS.some((rated) => rated === operation);
 }
 
-async function* rowsOfRunning(
-  operations: readonly (RatedOperation | 'failover')[],
+/** Yields the rows of each number of operations in flight. Their rounds alternate, so their rates are comparable. */
+async function* rateRows(
+  system: MeasuredSystem,
+  operations: readonly RatedOperation[],
   options: BenchOptions,
-  workload: Workload,
-  report: ReportProgress,
-): AsyncGenerator<RateRow | FailoverRow> {
-  const { protocol, coordinator, peer, inFlight } = options;
-  const plan = planOf(options);
-  await using system = await openSystem(plan, protocol);
-  await using other = peer === undefined ? undefined : await openEtcd({ ...plan, dataDir: options.dataDir });
+): AsyncGenerator<RateRow[]> {
+  if (operations.length === 0) return;
+  const { protocol, coordinator, peer, inFlight, progress } = options;
+  await using other = peer === undefined ? undefined : await openEtcd(options);
   const own = { name: { protocol, ...(coordinator === undefined ? {} : { coordinator }) }, system };
   const contestants: Contestant[] = [
     own,
     ...(other === undefined ? [] : [{ name: { protocol: 'etcd' }, system: other }]),
   ];
-  let isFilled = false;
-  for (const operation of operations) {
-    if (operation === 'failover') {
-      yield await failoverRow(system, workload, options, report);
-      continue;
-    }
-    // With the default key count, the warm-up of a write benchmark already fills the store.
-    const usesStore = operation !== 'execute' && operation !== 'query';
-    if (usesStore && (operation !== 'write' || workload.keyCount > KEY_COUNT) && !isFilled) {
-      for (const { name, system } of contestants)
-        await fill(system, workload, (key) => report(`filling the store of ${name.protocol}: key ${key}`, 0));
-      isFilled = true;
-    }
-    const load = { ...options, operation, workload, progress: report };
-    for (const contestant of contestants)
-      await warmUp(contestant, { ...load, inFlight: Math.max(...inFlight) });
-    for (const level of inFlight) yield* await measureRates(contestants, { ...load, inFlight: level });
-  }
+  const trials = await prepareTrials(contestants, { ...options, operations }, (activity) =>
+    progress(activity, 0),
+  );
+  await warmUp(trials, { ...options, inFlight: Math.max(...inFlight) });
+  for (const level of inFlight) yield await measureRates(trials, { ...options, inFlight: level });
   for (const line of system.calls?.notes ?? []) options.note?.(line);
 }
 
 function planOf(options: BenchOptions) {
-  const inFlightMax = Math.max(LOAD_IN_FLIGHT, ...options.inFlight) * 2;
+  const inFlightMax = Math.max(FILL_IN_FLIGHT, ...options.inFlight) * 2;
   return { ...options, inFlightMax, dataDir: join(options.dataDir, options.protocol) };
 }
 
@@ -174,6 +169,7 @@ async function failoverRow(
   return {
     protocol,
     operation: 'failover',
+    valueBytes: workload.valueBytes,
     inFlight: FAILOVER_IN_FLIGHT,
     medianMs: rounded(median(tookMs)),
     worstMs: rounded(Math.max(...tookMs)),
@@ -186,11 +182,14 @@ async function restartRow(
   workload: Workload,
   report: ReportProgress,
 ): Promise<RestartRow> {
-  const { protocol, rounds, keys } = options;
-  const open = () => openSystem({ ...planOf(options), dataDir: join(options.dataDir, 'restart') }, protocol);
+  const { protocol, rounds } = options;
+  const { keyCount: keys, valueBytes } = workload;
+  const dataDir = join(options.dataDir, `restart-${valueBytes}`);
+  const open = () => openSystem({ ...planOf(options), operations: [], dataDir }, protocol);
   {
     await using system = await open();
-    await fill(system, workload, (key) => report(`restart: writing key ${key}`, 0));
+    await fill(system.store, workload, (key) => report(`restart: writing key ${key}`, 0));
+    await system.settled();
   }
   const tookMs: number[] = [];
   for (let round = 1; round <= rounds; round++) {
@@ -201,18 +200,5 @@ async function restartRow(
     tookMs.push(performance.now() - startedMs);
   }
   const [medianMs, worstMs] = [median(tookMs), Math.max(...tookMs)].map(rounded);
-  return { protocol, operation: 'restart', keys, medianMs: medianMs!, worstMs: worstMs! };
-}
-
-/** Writes every key once. */
-async function fill(
-  { store, settled }: Pick<MeasuredSystem, 'store' | 'settled'>,
-  { keyCount, key, value }: Workload,
-  report: (key: number) => void,
-): Promise<void> {
-  await repeat(keyCount, LOAD_IN_FLIGHT, (index) => {
-    if (index % LOAD_IN_FLIGHT === 0) report(index);
-    return store.put(key(index), value(index));
-  });
-  await settled();
+  return { protocol, operation: 'restart', valueBytes, keys, medianMs: medianMs!, worstMs: worstMs! };
 }

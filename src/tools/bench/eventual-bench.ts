@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { EventualClient } from '../../client/eventual/eventual-client.ts';
 import { creatorOn } from '../../cluster/create-on-hosts.ts';
+import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { EventualRun, openStore } from '../scenario/eventual/eventual-run.ts';
 import {
   type StoreCommand,
@@ -13,8 +14,9 @@ import type { Measurement, StartOperation } from './closed-loop.ts';
 import { repeat } from './closed-loop.ts';
 import { mediansOf, rounded } from './figures.ts';
 import { warmUpMs } from './rates.ts';
+import { type Ratios, ratiosOf } from './ratios.ts';
 import { measureInTurns, measureLoad, type ReportPart, type TurnOptions } from './turns.ts';
-import { makeWorkload, uniform, type Workload } from './workload.ts';
+import { defaultKeyCount, makeWorkload, uniform, type Workload } from './workload.ts';
 
 /** The available measurements for the eventually consistent store. */
 export const EVENTUAL_OPERATIONS = ['write', 'read', 'workload'] as const;
@@ -32,7 +34,7 @@ const FILL_IN_FLIGHT = 4096;
 /** The options of {@link benchEventual}. */
 export interface EventualBenchOptions
   extends TurnOptions,
-    Pick<BenchOptions, 'inFlight' | 'keys' | 'journal' | 'dataDir' | 'hosts'> {
+    Pick<BenchOptions, 'inFlight' | 'valueBytes' | 'keys' | 'journal' | 'dataDir' | 'hosts'> {
   /** The number of servers, and also of clients. */
   readonly nodes: number;
   readonly operations: readonly EventualOperation[];
@@ -43,9 +45,10 @@ export interface EventualBenchOptions
  * The median results over all rounds. Write throughput includes replication to all servers. Reads go to the
  * client's own server.
  */
-export interface EventualRateRow extends Measurement {
+export interface EventualRateRow extends Measurement, Ratios {
   readonly protocol: 'eventual';
   readonly operation: 'write' | 'read';
+  readonly valueBytes: number;
   readonly inFlight: number;
   /** Messages between nodes and journal flushes per operation, summed over all nodes. */
   readonly messages: number;
@@ -78,41 +81,50 @@ export async function* benchEventual(options: EventualBenchOptions): AsyncGenera
   if (operations.includes('workload')) for (const workload of workloads) commandsOf(workload, options);
   const rates = operations.filter((operation) => operation !== 'workload');
   const runs = operations.includes('workload') ? workloads.length * WORKLOAD_IN_FLIGHT.length : 0;
-  const rows = rates.length * inFlight.length + runs;
+  const levels = rates.length > 0 ? inFlight.length : 0;
   let finished = 0;
   const report = (what: string, part: number) => {
     signal.throwIfAborted();
-    progress(what, (finished + part) / rows);
+    progress(what, (finished + part) / (levels + runs));
   };
-  for (const operation of operations) {
-    const some =
-      operation === 'workload' ? workloadRows(options, report) : rateRows(operation, options, report);
-    for await (const row of some) {
-      finished++;
-      yield row;
-    }
+  for await (const rows of rateRows(rates, options, report)) {
+    finished++;
+    yield* rows;
+  }
+  if (runs === 0) return;
+  for await (const row of workloadRows(options, report)) {
+    finished++;
+    yield row;
   }
 }
 
 type ReportProgress = TurnOptions['progress'];
 
+/** One operation with one value size. */
+interface EventualTrial extends Pick<EventualRateRow, 'protocol' | 'operation' | 'valueBytes'> {
+  readonly start: StartOperation;
+}
+
+/** Yields the rows of each number of operations in flight. Their rounds alternate, so their rates are comparable. */
 async function* rateRows(
-  operation: 'write' | 'read',
+  operations: readonly ('write' | 'read')[],
   options: EventualBenchOptions,
   report: ReportProgress,
-): AsyncGenerator<EventualRateRow> {
-  const { nodes, inFlight, journal, dataDir, seconds, signal } = options;
+): AsyncGenerator<EventualRateRow[]> {
+  if (operations.length === 0) return;
+  const { nodes, inFlight, keys, journal, dataDir } = options;
   report('starting', 0);
-  const folder = join(dataDir, operation);
   await using cluster = await creatorOn(options)({
     protocol: 'eventual',
     nodes,
-    ...(journal === 'memory' ? { journal } : { dataDir: folder }),
+    ...(journal === 'memory' ? { journal } : { dataDir: join(dataDir, 'rates') }),
   });
   const clients = await Promise.all(cluster.nodes.map((node) => cluster.client({ node })));
-  const workload = makeWorkload(options.keys);
-  if (operation === 'read') {
-    // Every read must find a value.
+  const workloads = options.valueBytes.map((bytes, area) =>
+    makeWorkload(keys ?? defaultKeyCount(bytes), bytes, area),
+  );
+  // Every read must find a value.
+  for (const workload of operations.includes('read') ? workloads : []) {
     const put = operationOf('write', clients, workload);
     await repeat(workload.keyCount, FILL_IN_FLIGHT, (index) => {
       if (index % FILL_IN_FLIGHT === 0) report('filling the store for reads', 0);
@@ -120,27 +132,65 @@ async function* rateRows(
     });
     await cluster.stabilize();
   }
-  const start = operationOf(operation, clients, workload);
-  for (const level of inFlight) {
-    const label = `${operation}, ${level} in flight`;
+  const trials = operations.flatMap((operation) =>
+    workloads.map(
+      (workload): EventualTrial => ({
+        protocol: 'eventual',
+        operation,
+        valueBytes: workload.valueBytes,
+        start: operationOf(operation, clients, workload),
+      }),
+    ),
+  );
+  for (const level of inFlight)
+    yield await measureLevel(cluster, trials, level, { ...options, progress: report });
+}
+
+async function measureLevel(
+  cluster: Pick<EventualCluster, 'stabilize' | 'tally'>,
+  trials: readonly EventualTrial[],
+  inFlight: number,
+  options: TurnOptions,
+): Promise<EventualRateRow[]> {
+  const { seconds, signal } = options;
+  const subjects = trials.map(({ operation, valueBytes, start }) => {
     // A round lasts until every server has every write.
-    const load = { start, inFlight: level, settle: () => cluster.stabilize() };
-    await measureLoad({ ...load, ms: warmUpMs(seconds) }, signal, () => report(`${label}: warming up`, 0));
-    const measure = (reportPart: ReportPart) =>
-      measureLoad({ ...load, ms: seconds * 1000 }, signal, reportPart);
-    const before = await cluster.tally();
-    const [rounds = []] = await measureInTurns([{ label, measure }], { ...options, progress: report });
-    const after = await cluster.tally();
-    const completed = rounds.reduce((sum, round) => sum + round.completed, 0);
-    yield {
-      protocol: 'eventual',
-      operation,
-      inFlight: level,
-      ...mediansOf(rounds.map(({ measurement }) => measurement)),
-      messages: rounded((after.messages - before.messages) / completed),
-      flushes: rounded((after.flushes - before.flushes) / completed),
+    const load = { start, inFlight, settle: () => cluster.stabilize() };
+    return {
+      label: `${operation}, ${valueBytes} bytes, ${inFlight} in flight`,
+      warmUp: (report: ReportPart) => measureLoad({ ...load, ms: warmUpMs(seconds) }, signal, report),
+      async measure(report: ReportPart) {
+        const before = await cluster.tally();
+        const round = await measureLoad({ ...load, ms: seconds * 1000 }, signal, report);
+        const after = await cluster.tally();
+        return {
+          ...round,
+          messages: after.messages - before.messages,
+          flushes: after.flushes - before.flushes,
+        };
+      },
     };
-  }
+  });
+  const measured = await measureInTurns(subjects, options);
+  const series = trials.map((trial, index) => ({
+    ...trial,
+    rates: measured[index]!.map(({ measurement }) => measurement.perSecond),
+  }));
+  return trials.map(({ protocol, operation, valueBytes }, index) => {
+    const rounds = measured[index]!;
+    const totalOf = (what: 'completed' | 'messages' | 'flushes'): number =>
+      rounds.reduce((sum, round) => sum + round[what], 0);
+    return {
+      protocol,
+      operation,
+      valueBytes,
+      inFlight,
+      ...mediansOf(rounds.map(({ measurement }) => measurement)),
+      messages: rounded(totalOf('messages') / totalOf('completed')),
+      flushes: rounded(totalOf('flushes') / totalOf('completed')),
+      ...ratiosOf(series[index]!, series),
+    };
+  });
 }
 
 function operationOf(

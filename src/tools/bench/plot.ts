@@ -7,7 +7,9 @@ const [WIDTH, HEIGHT] = [860, 520];
 const MARGIN = { left: 70, right: 230, top: 24, bottom: 56 };
 /** The Okabe-Ito palette, which is safe for colour-blind readers. */
 const COLOURS = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#e69f00', '#56b4e9', '#000000'];
-const LEGEND_LINE = 20;
+/** The series use each colour with circles first, and then with the polygons that have these corners. */
+const POLYGONS = ['-4,-4 4,-4 4,4 -4,4', '0,-6 5,4 -5,4', '0,-6 5,0 0,6 -5,0', '0,6 5,-4 -5,-4'];
+const LEGEND_LINE_MAX = 20;
 
 /** A logarithmic axis from one power of ten to another. */
 interface Axis {
@@ -21,7 +23,7 @@ export const PLOT_FILE: OutputKind = {
 };
 
 /**
- * Plots latency against throughput as SVG, with a line for each system and operation, and a point for each
+ * Plots latency against throughput as SVG, with a line for each system, operation and value size, and a point for each
  * concurrency level. Solid lines are p50 and dashed lines are p99.
  */
 export function drawPlot(rows: readonly PlottedRow[]): string {
@@ -35,11 +37,14 @@ export function drawPlot(rows: readonly PlottedRow[]): string {
   );
   const [bottom, right] = [HEIGHT - MARGIN.bottom, WIDTH - MARGIN.right];
   const series = new Map<string, PlottedRow[]>();
+  const sizes = new Set(rows.flatMap(({ valueBytes }) => valueBytes ?? []));
   for (const row of rows) {
     const kind = row.coordinator === 'replicated' ? 'replicated ' : '';
-    const name = `${row.protocol} ${kind}${row.operation}`;
+    const size = sizes.size > 1 && row.valueBytes !== undefined ? ` ${sizeName(row.valueBytes)}` : '';
+    const name = `${row.protocol} ${kind}${row.operation}${size}`;
     series.set(name, [...(series.get(name) ?? []), row]);
   }
+  const legendLine = Math.min(LEGEND_LINE_MAX, (HEIGHT - 2 * MARGIN.top) / series.size);
   return [
     PLOT_FILE.signature,
     `<rect width="${WIDTH}" height="${HEIGHT}" fill="#fff"/>`,
@@ -55,18 +60,18 @@ export function drawPlot(rows: readonly PlottedRow[]): string {
     text([MARGIN.left - 8, MARGIN.top - 8], 'ms', 'end'),
     ...[...series].flatMap(([name, points], index) => {
       const colour = COLOURS[index % COLOURS.length]!;
-      const legendY = MARGIN.top + 10 + index * LEGEND_LINE;
+      const legendY = MARGIN.top + 10 + index * legendLine;
       const p50 = points.map(({ perSecond, p50Ms }): Point => [x.scale(perSecond), y.scale(p50Ms)]);
       const p99 = points.map(({ perSecond, p99Ms }): Point => [x.scale(perSecond), y.scale(p99Ms)]);
       return [
         path(p50, colour),
         path(p99, colour, ' stroke-dasharray="5 4"'),
-        ...points.map(({ inFlight }, at) => dot(p50[at]!, colour, `${name}, ${inFlight} in flight`)),
-        dot([right + 20, legendY - 4], colour, name),
+        ...points.map(({ inFlight }, at) => marker(p50[at]!, index, `${name}, ${inFlight} in flight`)),
+        marker([right + 20, legendY - 4], index, name),
         text([right + 30, legendY], name, 'start'),
       ];
     }),
-    text([right + 14, MARGIN.top + 16 + series.size * LEGEND_LINE], 'solid: p50, dashed: p99', 'start'),
+    text([right + 14, MARGIN.top + 16 + series.size * legendLine], 'solid: p50, dashed: p99', 'start'),
     '</svg>\n',
   ].join('\n');
 }
@@ -95,7 +100,15 @@ function path(points: readonly Point[], colour: string, dashes = ''): string {
   return `<polyline points="${points.join(' ')}" fill="none" stroke="${colour}" stroke-width="2"${dashes}/>`;
 }
 
-function dot([x, y]: Point, colour: string, title: string): string {
+function sizeName(bytes: number): string {
+  return bytes % 1000 === 0 ? `${bytes / 1000} kB` : `${bytes} B`;
+}
+
+function marker([x, y]: Point, series: number, title: string): string {
+  const colour = COLOURS[series % COLOURS.length]!;
+  const corners = POLYGONS[Math.floor(series / COLOURS.length) - 1];
+  if (corners !== undefined)
+    return `<polygon points="${corners}" transform="translate(${x} ${y})" fill="${colour}"><title>${title}</title></polygon>`;
   return `<circle cx="${x}" cy="${y}" r="4" fill="${colour}"><title>${title}</title></circle>`;
 }
 

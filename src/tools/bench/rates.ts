@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeTally } from '../../../actors/core/inspection/tally.ts';
-import { seededRandom } from '../../../actors/core/world.ts';
 import type { CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
-import { ClosedLoop, type Measurement, type StartOperation } from './closed-loop.ts';
+import { rejectOnAbort } from '../scenario/run-script.ts';
+import { ClosedLoop, type Measurement } from './closed-loop.ts';
 import { mediansOf, rounded } from './figures.ts';
-import type { MeasuredSystem } from './measured-system.ts';
+import type { Interfaces, MeasuredSystem } from './measured-system.ts';
+import type { OpenLoad } from './operations/load.ts';
+import type { RatedOperation } from './operations/operations.ts';
+import { type Ratios, ratiosOf } from './ratios.ts';
 import { measureInTurns, type ReportPart, type TurnOptions, WARM_UP_IN_FLIGHT_MIN, wait } from './turns.ts';
-import { uniform, type Workload, zipfian } from './workload.ts';
 
 /**
  * The maximum warm-up time. Each thread JIT-compiles its code separately, which uses a fifth of the CPU for
@@ -16,17 +18,6 @@ const WARM_UP_MS_MAX = 15_000;
 const WARM_UP_ROUNDS = 4;
 /** The ramp-up time that is excluded from the start of each round. */
 const START_MS = 300;
-const SEED = 1;
-
-/**
- * Durable writes, linearizable reads, and workloads A and B of the Yahoo! Cloud Serving Benchmark (50% and 5%
- * writes, zipfian keys). `execute` and `query` call a user's application.
- */
-export const STORE_OPERATIONS = ['write', 'read', 'ycsb-a', 'ycsb-b'] as const;
-export const APPLICATION_OPERATIONS = ['execute', 'query'] as const;
-export const RATED_OPERATIONS = [...STORE_OPERATIONS, ...APPLICATION_OPERATIONS] as const;
-export type RatedOperation = (typeof RATED_OPERATIONS)[number];
-const WRITE_FRACTIONS = { write: 1, read: 0, 'ycsb-a': 0.5, 'ycsb-b': 0.05 } as const;
 
 /** Identifies a measured system in the results. */
 export interface SystemName {
@@ -38,13 +29,25 @@ export interface SystemName {
 /** One of the systems that are measured in alternating rounds. */
 export interface Contestant {
   readonly name: SystemName;
-  readonly system: Pick<MeasuredSystem, 'store' | 'settled' | 'memoryBytes'> &
-    Partial<Pick<MeasuredSystem, 'tally' | 'calls'>>;
+  readonly system: Interfaces &
+    Pick<MeasuredSystem, 'settled' | 'memoryBytes'> &
+    Partial<Pick<MeasuredSystem, 'tally'>>;
+}
+
+/** One operation with one value size on one system. */
+export interface Trial extends Contestant {
+  readonly operation: RatedOperation;
+  /** Undefined for a lock, and for the samples of a user's application. */
+  readonly valueBytes: number | undefined;
+  /** The trial has no row for a higher number of operations in flight. */
+  readonly inFlightMax: number;
+  readonly open: OpenLoad;
 }
 
 /** The median results over all rounds, at a fixed number of operations in flight. */
-export interface RateRow extends SystemName, Measurement {
+export interface RateRow extends SystemName, Measurement, Ratios {
   readonly operation: RatedOperation;
+  readonly valueBytes?: number;
   readonly inFlight: number;
   /**
    * Messages between nodes and journal flushes per operation, summed over all nodes. Not available for peer
@@ -60,12 +63,10 @@ export interface RateRow extends SystemName, Measurement {
 }
 
 interface RatePlan extends TurnOptions {
-  readonly operation: RatedOperation;
   readonly inFlight: number;
-  readonly workload: Workload;
 }
 
-/** The result of one contestant in one round. */
+/** The result of one trial in one round. */
 interface Round {
   readonly measurement: Measurement;
   readonly operations: number;
@@ -79,44 +80,80 @@ export function warmUpMs(seconds: number): number {
   return Math.min(WARM_UP_MS_MAX, WARM_UP_ROUNDS * seconds * 1000);
 }
 
-/** Runs a system under load until its performance is steady. */
-export async function warmUp({ name, system }: Contestant, plan: RatePlan): Promise<void> {
-  const { operation, inFlight, workload, seconds, signal, progress } = plan;
-  const loop = new ClosedLoop(starterOf(operation, system, workload));
-  const ms = warmUpMs(seconds);
-  loop.start(Math.max(inFlight, WARM_UP_IN_FLIGHT_MIN));
-  try {
-    await loop.measure(() =>
-      wait(ms, signal, () => progress(`${name.protocol}, ${operation}: warming up`, 0)),
+/** Runs each trial until its performance is steady. */
+export async function warmUp(trials: readonly Trial[], plan: RatePlan): Promise<void> {
+  const { inFlight, seconds, signal, progress } = plan;
+  const compiled = new Set<string>();
+  for (const trial of trials) {
+    const code = `${trial.name.protocol} ${trial.operation}`;
+    // A further value size runs the same code, and needs only one round.
+    const ms = warmUpMs(compiled.has(code) ? seconds / WARM_UP_ROUNDS : seconds);
+    compiled.add(code);
+    const level = Math.min(Math.max(inFlight, WARM_UP_IN_FLIGHT_MIN), trial.inFlightMax);
+    await underLoad(trial, level, signal, (loop) =>
+      loop.measure(() => wait(ms, signal, () => progress(`${labelOf(trial)}: warming up`, 0))),
     );
-  } finally {
-    if (!signal.aborted) await loop.stop();
   }
-  await system.settled();
 }
 
-/** Measures the contestants in turns. */
-export async function measureRates(contestants: readonly Contestant[], plan: RatePlan): Promise<RateRow[]> {
-  const subjects = contestants.map(({ name, system }) => ({
-    label: `${name.protocol}, ${plan.operation}, ${plan.inFlight} in flight`,
-    async measure(report: ReportPart) {
-      const round = await measureRound(system, plan, report);
-      await system.settled();
-      return round;
-    },
+/** Measures the trials in alternating rounds, and compares their rates. */
+export async function measureRates(all: readonly Trial[], plan: RatePlan): Promise<RateRow[]> {
+  const trials = all.filter(({ inFlightMax }) => plan.inFlight <= inFlightMax);
+  const subjects = trials.map((trial) => ({
+    label: `${labelOf(trial)}, ${plan.inFlight} in flight`,
+    measure: (report: ReportPart) => measureRound(trial, plan, report),
   }));
   const measured = await measureInTurns(subjects, plan);
-  return contestants.map(({ name }, index) => rowOf(name, plan, measured[index]!));
+  const series = trials.map(({ name, operation, valueBytes }, index) => ({
+    protocol: name.protocol,
+    operation,
+    valueBytes,
+    rates: measured[index]!.map(({ measurement }) => measurement.perSecond),
+  }));
+  return trials.map((trial, index) => ({
+    ...rowOf(trial, plan, measured[index]!),
+    ...ratiosOf(series[index]!, series),
+  }));
 }
 
-async function measureRound(
-  system: Contestant['system'],
-  { operation, inFlight, workload, seconds, signal }: RatePlan,
+function labelOf({ name, operation, valueBytes }: Trial): string {
+  return `${name.protocol}, ${operation}${valueBytes === undefined ? '' : `, ${valueBytes} bytes`}`;
+}
+
+/** Runs the load of a trial while `observe` is pending, and then waits until the system is idle. */
+async function underLoad<Result>(
+  { open, system }: Trial,
+  inFlight: number,
+  signal: AbortSignal,
+  observe: (loop: ClosedLoop) => Promise<Result>,
+): Promise<Result> {
+  signal.throwIfAborted();
+  // A wait for a lock or a change has no timeout. After an error or an interruption, closing the system ends it.
+  using aborted = rejectOnAbort(signal);
+  const load = await Promise.race([open(inFlight), aborted.promise]);
+  const loop = new ClosedLoop(load.start);
+  loop.start(load.inFlight);
+  const result = await observe(loop).catch((error: unknown) => {
+    void loop.stop();
+    throw error;
+  });
+  const finish = async (): Promise<void> => {
+    // Measuring the stop reports an operation that fails after the round, and so leaves its key in an unknown state.
+    await loop.measure(() => loop.stop());
+    await load.close?.();
+    await system.settled();
+  };
+  await Promise.race([finish(), aborted.promise]);
+  return result;
+}
+
+function measureRound(
+  trial: Trial,
+  { inFlight, seconds, signal }: RatePlan,
   report: ReportPart,
 ): Promise<Round> {
-  const loop = new ClosedLoop(starterOf(operation, system, workload));
-  loop.start(inFlight);
-  try {
+  const { system } = trial;
+  return underLoad(trial, inFlight, signal, async (loop) => {
     await loop.measure(() => sleep(START_MS, undefined, { signal }));
     const before = { ...(await system.tally?.()), completed: loop.completed };
     const measurement = await loop.measure(() => wait(seconds * 1000, signal, report));
@@ -129,28 +166,14 @@ async function measureRound(
       flushes: spentOn('flushes'),
       memoryBytes: system.memoryBytes?.() ?? 0,
     };
-  } finally {
-    if (!signal.aborted) await loop.stop();
-  }
+  });
 }
 
-function starterOf(
-  operation: RatedOperation,
-  { store, calls }: Contestant['system'],
-  { keyCount, key, value }: Workload,
-): StartOperation {
-  const random = seededRandom(SEED);
-  if (operation === 'execute' || operation === 'query') return () => calls!.start(operation, random);
-  const choice = operation.startsWith('ycsb') ? zipfian(keyCount, random) : uniform(keyCount);
-  const part = WRITE_FRACTIONS[operation];
-  const write: StartOperation = (number) => store.put(key(choice(number)), value(number));
-  const read: StartOperation = (number) => store.get(key(choice(number)));
-  if (part === 1) return write;
-  if (part === 0) return read;
-  return (number) => (random.next() < part ? write(number) : read(number));
-}
-
-function rowOf(name: SystemName, { operation, inFlight }: RatePlan, rounds: readonly Round[]): RateRow {
+function rowOf(
+  { name, operation, valueBytes }: Trial,
+  { inFlight }: RatePlan,
+  rounds: readonly Round[],
+): RateRow {
   const totalOf = (what: 'operations' | 'messages' | 'flushes') =>
     rounds.reduce((sum, round) => sum + round[what], 0);
   const [operations, messages, flushes] = [totalOf('operations'), totalOf('messages'), totalOf('flushes')];
@@ -158,6 +181,7 @@ function rowOf(name: SystemName, { operation, inFlight }: RatePlan, rounds: read
   return {
     ...name,
     operation,
+    ...(valueBytes !== undefined && { valueBytes }),
     inFlight,
     ...mediansOf(rounds.map(({ measurement }) => measurement)),
     ...(flushes > 0 || messages > 0

@@ -9,8 +9,13 @@ export const KEY_COUNT = 100_000;
 const KEY_DIGITS = 12;
 /** Each key is concatenated from a head and a tail, so that ten million keys need almost no memory. */
 const TAIL_DIGITS = 4;
-const VALUE_COUNT = 1024;
-const VALUE_BYTES = 100;
+/** The first digits of a key are the number of its area. */
+const AREA_DIGITS = 3;
+export const VALUE_BYTES = 100;
+const VALUE_COUNT_MAX = 1024;
+const VALUE_POOL_BYTES_MAX = 16_000_000;
+/** By default, large values have fewer keys, so that together they do not exceed this size. */
+const DATA_BYTES_MAX = 100_000_000;
 
 /** The zipfian exponent that YCSB uses. With it, 0.1% of the keys receive about 40% of the requests. */
 const ZIPF_EXPONENT = 0.99;
@@ -21,6 +26,9 @@ const STRIDES = [7919, 7907] as const;
 /** The keys and values of a benchmark, which are the same in every run. */
 export interface Workload {
   readonly keyCount: number;
+  readonly valueBytes: number;
+  /** All keys start with this prefix, and no key of another area does. */
+  readonly prefix: string;
   /** Returns the key at a 0-based index. */
   key(index: number): string;
   /** Returns a value from a fixed pool. */
@@ -58,21 +66,31 @@ function rankOf(value: number, cumulative: Float64Array): number {
   );
 }
 
-export function makeWorkload(keyCount = KEY_COUNT): Workload {
+/** Returns the number of keys to use if the options specify none. */
+export function defaultKeyCount(valueBytes: number): number {
+  return Math.min(KEY_COUNT, Math.ceil(DATA_BYTES_MAX / valueBytes));
+}
+
+/** @param area Workloads with different areas have no key in common. */
+export function makeWorkload(keyCount = KEY_COUNT, valueBytes = VALUE_BYTES, area = 0): Workload {
+  const prefix = `key-${String(area).padStart(AREA_DIGITS, '0')}`;
   const tailCount = 10 ** TAIL_DIGITS;
   const numbers = (count: number, digits: number) =>
     Array.from({ length: count }, (_, number) => String(number).padStart(digits, '0'));
   const tails = numbers(tailCount, TAIL_DIGITS);
-  const heads = numbers(Math.ceil(keyCount / tailCount), KEY_DIGITS - TAIL_DIGITS).map(
-    (head) => `key-${head}`,
+  const heads = numbers(Math.ceil(keyCount / tailCount), KEY_DIGITS - AREA_DIGITS - TAIL_DIGITS).map(
+    (head) => prefix + head,
   );
+  const valueCount = Math.min(VALUE_COUNT_MAX, Math.ceil(VALUE_POOL_BYTES_MAX / valueBytes));
   // Flatten the strings, like those read from a socket or a file. `padEnd` alone returns a rope.
-  const values = Array.from({ length: VALUE_COUNT }, (_, index) =>
-    Buffer.from(`value-${index}-`.padEnd(VALUE_BYTES, 'synod')).toString(),
+  const values = Array.from({ length: valueCount }, (_, index) =>
+    Buffer.from(`${index}-value-`.padEnd(valueBytes, 'synod')).toString('utf8', 0, valueBytes),
   );
   return {
     keyCount,
+    valueBytes,
+    prefix,
     key: (index) => heads[Math.floor(index / tailCount)]! + tails[index % tailCount]!,
-    value: (operation) => values[operation % VALUE_COUNT]!,
+    value: (operation) => values[operation % valueCount]!,
   };
 }

@@ -10,6 +10,8 @@ const START_MS_MAX = 30_000;
 const RETRY_MS = 50;
 /** The length of the log tail that is included in errors. */
 const LOG_LENGTH_MAX = 2000;
+/** etcd keeps old values until the compaction after each round. Large ones could exceed its default quota of 2 GiB. */
+const QUOTA_BYTES = 8 * 1024 ** 3;
 
 /** Whether `etcd` is on the PATH. */
 export function hasEtcd(): boolean {
@@ -17,8 +19,8 @@ export function hasEtcd(): boolean {
 }
 
 /**
- * Starts a local etcd cluster with default settings and one process per node, and connects a client to its
- * leader.
+ * Starts a local etcd cluster with one process per node, and connects a client to its leader. Apart from the quota, it has
+ * the default settings.
  */
 export async function openEtcd({
   nodes,
@@ -44,6 +46,7 @@ export async function openEtcd({
       'listen-peer-urls': peerUrl,
       'initial-advertise-peer-urls': peerUrl,
       'initial-cluster': cluster,
+      'quota-backend-bytes': QUOTA_BYTES,
     };
     const args = Object.entries(options).map(([option, value]) => `--${option}=${value}`);
     return new EtcdProcess(args);
@@ -59,7 +62,8 @@ export async function openEtcd({
     for (const client of clients) if (client !== leader) client.close();
     return {
       store: leader,
-      settled: async () => {},
+      coordination: leader,
+      settled: () => leader.compact(),
       memoryBytes: undefined,
       measureFailover: undefined,
       async [Symbol.asyncDispose]() {

@@ -18,6 +18,8 @@ describe('synod bench', () => {
       'write,failover,restart',
       '--keys',
       '500',
+      '--value-bytes',
+      '2000',
       '--in-flight',
       '2',
       '--seconds',
@@ -31,13 +33,23 @@ describe('synod bench', () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line));
-    expect(write).to.include({ protocol: 'paxos', operation: 'write', inFlight: 2 });
+    expect(write).to.include({ protocol: 'paxos', operation: 'write', valueBytes: 2000, inFlight: 2 });
     for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'memoryMb'])
       expect(write?.[measured]).to.be.above(0);
-    expect(restart).to.include({ protocol: 'paxos', operation: 'restart', keys: 500 });
+    expect(restart).to.include({ protocol: 'paxos', operation: 'restart', valueBytes: 2000, keys: 500 });
     for (const measured of ['medianMs', 'worstMs']) expect(restart?.[measured]).to.be.above(0);
-    expect(failover).to.include({ protocol: 'paxos', operation: 'failover' });
+    expect(failover).to.include({ protocol: 'paxos', operation: 'failover', valueBytes: 2000 });
     for (const measured of ['medianMs', 'worstMs']) expect(failover?.[measured]).to.be.above(0);
+    expect(workplace.leftBehind).to.deep.equal([]);
+  });
+
+  it('measures the sample application on a node in its own process', async () => {
+    const { status, stdout, stderr } = await workplace.run([
+      ...['bench', '--protocol', 'raft', '--hosts', '1', '--operations', 'query'],
+      ...['--keys', '250', '--in-flight', '2', '--seconds', '1', '--rounds', '1'],
+    ]);
+    expect([stderr, status]).to.deep.equal(['', 0]);
+    expect(stdout).to.match(/query\W+100\W+2\W+[1-9]/);
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
@@ -81,6 +93,12 @@ describe('synod bench', () => {
     ['--hosts', '3', '--nodes', '3'],
     ['--protocol', 'actors', '--peer', 'etcd'],
     ['--protocol', '2pc', '--operations', 'failover'],
+    ['--protocol', '2pc', '--operations', 'lock'],
+    ['--operations', 'transaction'],
+    ['--value-bytes', '10', '--protocol', 'actors'],
+    ['--value-bytes', '10', '--operations', 'write,simulation'],
+    ['--value-bytes', '10', '--operations', 'lock'],
+    ['--value-bytes', '10', '--application', './package.json'],
     ['--protocol', '2pc', '--nodes', '1'],
     ['--coordinator', 'replicated'],
     ['--protocol', '2pc', '--coordinator', 'both'],
@@ -99,7 +117,7 @@ describe('synod bench', () => {
         .configureOutput({ writeErr: () => {} });
       const outcome = await command.parseAsync(args, { from: 'user' }).catch((error: unknown) => error);
       expect(String(outcome)).to.match(
-        /is not one of|--data requires|restart requires|Allowed choices are lmdb, memory|does not support failover|an integer from|2pc requires|--coordinator requires|--hosts requires|--peer requires/,
+        /is not one of|--data requires|restart requires|Allowed choices are lmdb, memory|does not support (failover|lock|transaction)|--value-bytes does not apply|an integer from|2pc requires|--coordinator requires|--hosts requires|--peer requires/,
       );
     });
   }

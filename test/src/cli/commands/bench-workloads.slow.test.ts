@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { hasEtcd } from '../../../../src/tools/bench/peers/etcd.ts';
+import { hasEtcd, openEtcd } from '../../../../src/tools/bench/peers/etcd.ts';
 import { inLongRuns, isLong } from '../../../long.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { needs } from '../../../requirements.ts';
+import { until } from '../../../until.ts';
 import { Workplace } from '../synod-process.ts';
 
 describe('the further workloads of synod bench', () => {
@@ -19,7 +20,18 @@ describe('the further workloads of synod bench', () => {
     const plot = join(workplace.path, 'plot.svg');
     const few = ['--in-flight', '2', '--seconds', '1', '--rounds', '1', '--json', '--plot', plot];
     const { status, stdout, stderr } = await workplace.run([
-      ...['bench', '--protocol', 'raft', '--hosts', '3', '--peer', 'etcd', '--operations', 'write'],
+      ...[
+        'bench',
+        '--protocol',
+        'raft',
+        '--hosts',
+        '3',
+        '--peer',
+        'etcd',
+        '--operations',
+        'write,lock,execute',
+      ],
+      ...['--keys', '500', '--value-bytes', '10000'],
       ...few,
     ]);
     expect([stderr, status]).to.deep.equal(['', 0]);
@@ -30,10 +42,44 @@ describe('the further workloads of synod bench', () => {
     expect(rows.map(({ protocol, operation }) => [protocol, operation])).to.deep.equal([
       ['raft', 'write'],
       ['etcd', 'write'],
+      ['raft', 'lock'],
+      ['etcd', 'lock'],
+      ['raft', 'execute'],
     ]);
+    expect(rows[2]).to.include.keys('writeRatio', 'peerRatio').and.not.include.keys('valueBytes');
     for (const row of rows)
       for (const measured of ['perSecond', 'p50Ms', 'p99Ms']) expect(row[measured]).to.be.above(0);
     expect(readFileSync(plot, 'utf8')).to.match(/^<svg .*raft write, 2 in flight.*etcd write, 2 in flight/s);
+  });
+
+  it("calls etcd's transactions, ranges and watches, also with responses of many chunks", async function () {
+    needs(this, 'etcd', hasEtcd());
+    await using etcd = await openEtcd({
+      nodes: 1,
+      dataDir: workplace.path,
+      signal: new AbortController().signal,
+    });
+    const { store, coordination } = etcd;
+    const large = 'x'.repeat(200_000);
+    const changes: unknown[] = [];
+    const watch = await coordination!.watch('a/', {
+      changed: (key, value) => changes.push([key, value]),
+      failed: (error) => changes.push(error),
+    });
+    for (const key of ['a/1', 'a0', 'a/2']) await store.put(key, large);
+    expect(await coordination!.compareAndSet('a/1', 'other', 'wrong')).to.equal(false);
+    expect(await coordination!.compareAndSet('a/1', large, 'new')).to.equal(true);
+    await until(() => changes.length === 3);
+    await watch.close();
+    await etcd.settled();
+
+    const [first, second] = [
+      ['a/1', 'new'],
+      ['a/2', large],
+    ];
+    expect(changes).to.deep.equal([['a/1', large], second, first]);
+    expect(await coordination!.scan('a/', 5)).to.deep.equal([first, second]);
+    expect(await coordination!.scan('a/', 1)).to.deep.equal([first]);
   });
 
   it('measures the real time needed to simulate one minute', async () => {
@@ -226,7 +272,7 @@ describe('the further workloads of synod bench', () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line));
-    expect(write).to.include({ protocol: 'eventual', operation: 'write', inFlight: 2 });
+    expect(write).to.include({ protocol: 'eventual', operation: 'write', valueBytes: 10, inFlight: 2 });
     for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'messages', 'flushes'])
       expect(write?.[measured]).to.be.above(0);
     expect(

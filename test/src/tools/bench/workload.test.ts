@@ -1,6 +1,12 @@
 import { expect } from 'chai';
 import { seededRandom } from '../../../../actors/core/world.ts';
-import { KEY_COUNT, makeWorkload, uniform, zipfian } from '../../../../src/tools/bench/workload.ts';
+import {
+  defaultKeyCount,
+  KEY_COUNT,
+  makeWorkload,
+  uniform,
+  zipfian,
+} from '../../../../src/tools/bench/workload.ts';
 
 const OPERATIONS = 500_000;
 
@@ -19,6 +25,10 @@ describe('benchmark workload', () => {
     expect(mostOften[0]).to.equal(100 / KEY_COUNT);
     // The sum of 1/n^0.99 for n up to 100, divided by the same sum up to 100,000.
     expect(mostOften[1]).to.be.closeTo(0.414, 0.01);
+  });
+
+  it('has fewer keys by default if their values would exceed 100 MB', () => {
+    expect([1, 100, 10_000].map(defaultKeyCount)).to.deep.equal([KEY_COUNT, KEY_COUNT, 10_000]);
   });
 
   it('generates distinct 16-byte keys, all of which the uniform distribution visits', () => {
