@@ -1,10 +1,9 @@
 /*
- * Measures what 10,000 idle watches cost the writes to other keys, in alternating rounds on one cluster. Also measures the
- * delay of a change, and the handover of a lock.
+ * Measures what 10,000 idle watches cost the writes to other keys, in alternating rounds on one cluster.
  *
  *   npm run pretest && node dist/test/src/client/watches/measure-watches.js [raft|paxos]
  */
-import { createCluster, kv, lockService, openKeyValueStore, openLocks } from 'synod';
+import { createCluster, kv, openKeyValueStore } from 'synod';
 
 const WATCHES = 10_000;
 const ROUNDS = 15;
@@ -14,7 +13,7 @@ const KEYS = Array.from({ length: 100_000 }, (_, index) => `user/${index}/name`)
 const VALUE = 'x'.repeat(100);
 
 const protocol = process.argv[2] === 'paxos' ? 'paxos' : 'raft';
-await using cluster = await createCluster({ protocol, nodes: 3, application: [kv, lockService] });
+await using cluster = await createCluster({ protocol, nodes: 3, application: kv });
 const store = openKeyValueStore(await cluster.client());
 
 function median(values: readonly number[]): number {
@@ -63,17 +62,3 @@ console.log(
   `write rate with ${WATCHES} idle watches: ${median(ratios).toFixed(2)} of that without (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`,
 );
 console.log(`opening them: ${median(setupsMs).toFixed(0)} ms`);
-
-await using watch = store.watch('config/');
-await watch.next();
-const unwatched = await rateOf(1, () => store.put('other', VALUE));
-const seen = await rateOf(1, () => Promise.all([store.put('config/a', VALUE), watch.next()]));
-console.log(
-  `a write: ${(1000 / unwatched).toFixed(1)} ms, and until a watcher has it: ${(1000 / seen).toFixed(1)} ms`,
-);
-
-const locks = openLocks(await cluster.client());
-for (const workers of [1, 8]) {
-  const rate = await rateOf(workers, () => locks.whileHolding('shared', () => {}));
-  console.log(`one lock with ${workers} competing: ${rate.toFixed(0)} grants/s`);
-}
