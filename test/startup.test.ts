@@ -36,6 +36,16 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
 };
 const FILES_MAX = 40;
 
+/** The built-in programs and applications, which the thread of a node imports by their URLs. */
+const NODE_MODULES = [
+  ...['raft', 'paxos', 'two-phase-commit', 'paxos-commit', 'eventual'].map(
+    (name) => `machines/${name}/program`,
+  ),
+  ...['key-value-store', 'chatroom', 'chat-service', 'locks'].map(
+    (name) => `src/applications/${name}/application`,
+  ),
+];
+
 describe('startup', () => {
   const folder = useTemporaryFolder();
 
@@ -63,6 +73,14 @@ describe('startup', () => {
     const { files } = importsOf(built('src/durable/services/service-host'));
     expect(files.filter((file) => /\/merged\/src-(?:tools|durable-testing)-/.test(file))).to.deep.equal([]);
   });
+
+  for (const module of NODE_MODULES)
+    it(`imports neither a client nor the actor system with ${module}`, () => {
+      const { files } = importsOf(built(module));
+      expect(files.filter((file) => /\/merged\/src-(?:client|cluster|durable)-/.test(file))).to.deep.equal(
+        [],
+      );
+    });
 
   it('has one copy of a merged module, whose URL is still that of its own file', async () => {
     expect((await import(built('actors/support/errors').href)).SynodError).to.equal(SynodError);

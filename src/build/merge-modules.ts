@@ -48,12 +48,17 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   member: ['src/durable/backends/postgres/thread-program'],
   raft: ['machines/raft/program'],
   paxos: ['machines/paxos/program'],
+  // An entry point for each would divide the code that the other threads load into more files.
+  stores: ['two-phase-commit', 'paxos-commit', 'eventual'].map((folder) => `machines/${folder}/program`),
   // A running node loads this, and would miss its heartbeats if the other tools came with it.
   probe: [
     ...['raft', 'paxos', 'transactions', 'eventual'].map((folder) => `src/protocols/${folder}/sampler`),
     'src/tools/inspector/samples/data-probe',
   ],
-  kv: ['src/applications/key-value-store/application'],
+  // The nodes of scripts and prompts load all of these.
+  applications: ['key-value-store', 'chatroom', 'chat-service', 'locks'].map(
+    (folder) => `src/applications/${folder}/application`,
+  ),
 };
 
 /** Entry points that only group the modules that none of {@link ENTRY_POINTS} needs. */
