@@ -88,13 +88,18 @@ export function createCluster(options: CreateEventualClusterOptions): Promise<Ev
 export function createCluster<Name extends ProtocolName>(
   options: CreateClusterOptions<Name>,
 ): Promise<Cluster>;
-export async function createCluster(options: AnyCreateOptions): Promise<AnyCluster> {
-  checkClusterOptions(options, THREAD_RULES);
-  checkDataDir(options);
-  return createWith(startOnThreads, options);
+export function createCluster(options: AnyCreateOptions): Promise<AnyCluster> {
+  return createOnThreads(startOnThreads, options);
 }
 
 type AnyCreateOptions = CreateTransactionClusterOptions | CreateEventualClusterOptions | CreateClusterOptions;
+
+/** Checks the options of {@link createCluster}, and creates the cluster with `start`, which must use threads. */
+export async function createOnThreads(start: StartNodes, options: AnyCreateOptions): Promise<AnyCluster> {
+  checkClusterOptions(options, THREAD_RULES);
+  checkDataDir(options);
+  return createWith(start, options);
+}
 
 /** Creates a cluster like {@link createCluster}, using `start` to start the nodes. */
 export async function createWith(

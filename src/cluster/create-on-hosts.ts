@@ -1,6 +1,6 @@
 import { protocolOfProgram } from '../../actors/core/user-programs.ts';
 import { ProcessHost, type ProcessHostOptions } from '../../actors/hosts/processes/process-host.ts';
-import { createCluster, createWith } from './create-cluster.ts';
+import { type createCluster, createOnThreads, createWith } from './create-cluster.ts';
 import { transportOf } from './network/network-options.ts';
 import type { ProgramCluster } from './programs/program-cluster.ts';
 import { type StartProgramOptions, startProgramWith, storedNameOf } from './programs/start-program.ts';
@@ -18,21 +18,26 @@ export interface Hosting {
   readonly hosts?: boolean | Testbed | undefined;
   /** The URL of a variant of the protocol, whose rules the nodes then follow. */
   readonly variant?: string | undefined;
+  /**
+   * Whether the nodes will probably stop within seconds. Their threads then get heaps of the usual size, because a small
+   * heap needs a full garbage collection right after the modules have loaded.
+   */
+  readonly isShortLived?: boolean | undefined;
   /** Interrupts the start of processes. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Returns a function like `createCluster`, whose nodes run in the given place. */
 export function creatorOn(hosting: Hosting): typeof createCluster {
-  const { hosts, variant } = hosting;
-  if (!hosts && variant === undefined) return createCluster;
+  const { hosts, variant, isShortLived } = hosting;
+  const heaps = isShortLived ? { hasSmallHeaps: false } : {};
   return ((options: Parameters<typeof createWith>[1]) => {
     const applications = 'application' in options ? [options.application].flat() : [];
     const modules = [variant ?? [], applications.map(({ module }) => module)].flat();
     const start = hosts ? inProcesses(hosting, modules) : startOnThreads;
     const startVaried: StartNodes = (plan, ...others) =>
-      start({ ...plan, program: varied(plan.program, variant) }, ...others);
-    return createWith(startVaried, options, Boolean(hosts));
+      start({ ...plan, ...heaps, program: varied(plan.program, variant) }, ...others);
+    return hosts ? createWith(startVaried, options, true) : createOnThreads(startVaried, options);
   }) as typeof createCluster;
 }
 

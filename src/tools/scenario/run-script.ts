@@ -44,6 +44,7 @@ export async function runScript(script: Script, file: string, options: RunOption
     dataDir,
     journal,
     hosts,
+    isShortLived: true,
     trace,
     signal,
     warn: (error) => options.warn?.(error),
