@@ -138,6 +138,7 @@ export class ThreadHost implements Host {
     this.#threads = new NodeThreads({
       memoryMbMax: options.memoryMbMax,
       hasSmallHeaps: options.hasSmallHeaps,
+      isInMemory: journal === 'memory',
       module: options.program.module,
       preloadedWorker: options.preloadedWorker,
       spareAfterMs: options.spareThreadAfterMs,

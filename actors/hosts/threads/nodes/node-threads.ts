@@ -21,6 +21,8 @@ export interface NodeThreadsOptions {
   /** The heap limit of each thread in megabytes. Defaults to the Node.js limit. */
   readonly memoryMbMax: number | undefined;
   readonly hasSmallHeaps?: boolean | undefined;
+  /** Whether the nodes have no files. */
+  readonly isInMemory?: boolean;
   /** The URL of the module that a spare thread preloads. */
   readonly module: string;
   /** See `ThreadHostOptions.preloadedWorker`. */
@@ -49,14 +51,18 @@ export class NodeThreads {
     return this.#spares.shift() ?? new NodeThread(this.#options);
   }
 
-  /** Starts the threads for `count` nodes whose files are about to be opened, if the host preloads a worker. */
+  /** Starts the threads for `count` nodes whose files are about to be opened, so that they load their code meanwhile. */
   startEarly(count: number): void {
-    const { module, preloadedWorker, memoryMbMax } = this.#options;
+    const { module, preloadedWorker, memoryMbMax, isInMemory } = this.#options;
+    if (isInMemory && preloadedWorker === undefined) return;
     // Under a limit, threads start one after another, so that each check sees what the others have reserved.
-    if (preloadedWorker === undefined || Number.isFinite(freeAddressBytes())) return;
+    if (Number.isFinite(freeAddressBytes())) return;
     if (!hasRoomForThreads(2 * count + DISK_THREADS)) return;
-    while (this.#spares.length < count)
-      this.#addSpare().preload({ program: module, worker: preloadedWorker, memoryMbMax });
+    while (this.#spares.length < count) {
+      const spare = this.#addSpare();
+      if (preloadedWorker === undefined) spare.begin();
+      else spare.preload({ program: module, worker: preloadedWorker, memoryMbMax });
+    }
   }
 
   /** Schedules the start of a spare thread. Call this after nodes have started. */
@@ -97,6 +103,7 @@ export class NodeThread {
   readonly #thread: LastingThread;
   readonly #loadingMsMax: number;
   #isTaken = false;
+  #beginning: Promise<void> | undefined;
 
   /** The thread starts with its first task. */
   constructor({
@@ -109,6 +116,13 @@ export class NodeThread {
       maxYoungGenerationSizeMb: YOUNG_MB_MAX[hasSmallHeaps ? 'small' : 'usual'],
       ...(memoryMbMax !== undefined && { maxOldGenerationSizeMb: memoryMbMax }),
     });
+  }
+
+  /** Starts the thread, which loads only Synod's own code. The node that takes it reports any failure. */
+  begin(): void {
+    this.#beginning = this.#thread
+      .run(undefined, { name: 'begin' })
+      .catch((error: Error) => this.#thread.blame(error));
   }
 
   /** Preloads a module. A failure is ignored here, because the node that needs the module will report it. */
@@ -144,6 +158,8 @@ export class NodeThread {
 
   /** Terminates the thread if it is still alive, and resolves when it has exited. */
   async close(): Promise<void> {
+    // Stopping a thread during an import can abort Node.js (nodejs/node#63323).
+    await this.#beginning;
     await this.#thread.end();
   }
 

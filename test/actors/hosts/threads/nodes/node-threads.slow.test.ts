@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Worker } from 'node:worker_threads';
 import { expect } from 'chai';
 import { NodeThread, NodeThreads } from '../../../../../actors/hosts/threads/nodes/node-threads.ts';
 import { useTemporaryFolder } from '../../../../temporary-folder.ts';
@@ -40,6 +41,28 @@ describe('spare node thread', () => {
     while (!marks.every((mark) => existsSync(mark))) await sleep(5);
     await threads.close();
   });
+
+  for (const [isInMemory, expected] of [
+    [false, 2],
+    [true, 0],
+  ] as const)
+    it(`starts ${expected} threads early for two nodes ${isInMemory ? 'without' : 'with'} files, and loads no program`, async () => {
+      const mark = join(folder(), 'mark');
+      const threads = new NodeThreads({
+        ...OPTIONS,
+        module: markingModule(mark),
+        isInMemory,
+        spareAfterMs: undefined,
+      });
+      const started: Worker[] = [];
+      const note = (thread: Worker): void => void started.push(thread);
+      process.on('worker', note);
+      threads.startEarly(2);
+      await threads.close();
+      process.off('worker', note);
+      expect(started.map(({ threadId }) => threadId)).to.deep.equal(Array(expected).fill(-1));
+      expect(existsSync(mark)).to.equal(false);
+    });
 
   it('reports the cause to the node that has taken it if it exits while it preloads', async () => {
     const code = `setTimeout(() => { throw new Error('broken'); }); await new Promise(() => {});`;
