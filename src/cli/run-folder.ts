@@ -1,3 +1,4 @@
+import { reuseDiskThreads } from '../../actors/storage/disk/disk-thread-pool.ts';
 import { inert, inertLines } from '../../actors/support/inert.ts';
 import { isError } from '../../actors/support/realms.ts';
 import { UnreadableTextError } from '../errors.ts';
@@ -29,6 +30,7 @@ export async function runFolder(folder: string, options: FolderOptions): Promise
   const tally: Record<Result, number> = { passed: 0, updated: 0, differs: 0, failed: 0, bad: 0 };
   const width = Math.max(...pairs.map(({ name }) => name.length));
   const startedMs = performance.now();
+  await using _ = reuseDiskThreads();
   for (const pair of pairs) {
     const outcome = await runOne(pair, options);
     tally[outcome.result]++;

@@ -23,7 +23,7 @@ export type DiskRequest =
       readonly incarnations: Incarnations;
       readonly port: MessagePort;
     }
-  /** Stops the thread after all writes are on disk and every file is closed. */
+  /** Closes the control port after all writes are on disk and every file is closed. */
   | { readonly type: 'close' };
 
 /**

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import type { DamagePolicy } from '../../core/host.ts';
-import { ensureRoomForThreads } from '../../platform/process-limits.ts';
 import { nextTurn } from '../../platform/real-time.ts';
 import { OldCopyError } from '../../platform/thread-errors.ts';
 import {
@@ -16,6 +15,7 @@ import { ownerOf } from '../lmdb/ownership.ts';
 import { type Memory, majorityRemembers } from '../memory.ts';
 import { Disk, type OpenedFolder } from './disk.ts';
 import { diskErrorOf } from './disk-errors.ts';
+import { ensureRoomForDiskThreads } from './disk-thread-pool.ts';
 import type { FlushTimes } from './flush-times.ts';
 import type { NodeStorage, PreparedNode, Repair } from './node-storage.ts';
 
@@ -82,7 +82,7 @@ export class DiskStorage implements NodeStorage {
     warn: (warning: Error) => void,
     usesStores = true,
   ): Promise<DiskStorage> {
-    ensureRoomForThreads(usesStores ? 2 : 1);
+    ensureRoomForDiskThreads(usesStores ? 2 : 1);
     return new DiskStorage(
       await openDataFolder(dataDir, identity),
       journalBytesMax,

@@ -1,20 +1,14 @@
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { LastingThread } from '../../platform/lasting-thread.ts';
 import { ProcessHold } from '../../platform/process-hold.ts';
 import { StillCheckingError, unpackError } from '../../platform/thread-errors.ts';
-import { type Deferred, deferred, threadFile } from '../../platform/worker-threads.ts';
+import { type Deferred, deferred } from '../../platform/worker-threads.ts';
 import type { Incarnations } from '../lmdb/incarnation.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import type { DiskReply, DiskRequest } from './disk-messages.ts';
 import type { DiskThreadTask } from './disk-thread.ts';
+import { DiskThreadLease } from './disk-thread-pool.ts';
 import { createFlushTimes } from './flush-times.ts';
-
-/**
- * Keeps the young generation small. The thread allocates few objects, but they retain large buffers until
- * they are collected.
- */
-const YOUNG_MB_MAX = 3;
 
 /** The result of closing a node's files. */
 export interface ClosedFolder {
@@ -51,14 +45,17 @@ interface Request {
 /** The host's handle to a disk thread. It keeps the process alive only while a call is pending. */
 export class Disk {
   readonly flushTimes = createFlushTimes();
-  readonly #thread: LastingThread;
+  readonly #thread: DiskThreadLease;
   readonly #control: MessagePort;
   readonly #running = new ProcessHold();
   readonly #warn: (warning: Error) => void;
   readonly #requests = new Map<number, Request>();
   /** Resolves when all files are closed or the thread has exited. */
   readonly #closed: Promise<unknown>;
+  #closing: Promise<void> | undefined;
   #failure: unknown;
+  /** Whether a folder has failed to open or to close. The thread may then hold its files until it exits. */
+  #hasFolderFailed = false;
   #lastRequest = 0;
 
   /**
@@ -68,9 +65,6 @@ export class Disk {
    */
   constructor(journalBytesMax: number, collectMs = 0, warn: (warning: Error) => void = () => {}) {
     this.#warn = warn;
-    this.#thread = new LastingThread(threadFile('disk-thread', import.meta.url), {
-      maxYoungGenerationSizeMb: YOUNG_MB_MAX,
-    });
     const { port1, port2 } = new MessageChannel();
     this.#control = port1;
     this.#control.on('message', (reply: DiskReply) => this.#settle(reply));
@@ -82,7 +76,7 @@ export class Disk {
       collectMs,
       flushTimes: this.flushTimes,
     };
-    this.#thread.live(task, { transferList: [port2] }).catch((error: unknown) => this.#fail(error));
+    this.#thread = new DiskThreadLease(task, (error) => this.#fail(error));
   }
 
   /**
@@ -116,12 +110,20 @@ export class Disk {
     }
   }
 
-  /** Resolves after all writes are on disk, every file is closed and the thread has exited. */
-  async close(): Promise<void> {
+  /** Resolves after all writes are on disk, every file is closed and the thread is released. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
     const release = this.#running.take();
     this.#control.postMessage({ type: 'close' } satisfies DiskRequest);
     await this.#closed;
-    await this.#thread.end();
+    // The port also closes when the thread dies, possibly before the cause is known. Its requests then remain.
+    const isClean = this.#failure === undefined && !this.#hasFolderFailed && this.#requests.size === 0;
+    await this.#thread.release(isClean);
+    this.#failure ??= new Error('its thread has been released');
     release();
   }
 
@@ -136,6 +138,7 @@ export class Disk {
       return;
     }
     this.#requests.delete(reply.request);
+    if (reply.type === 'refused' || !reply.isSound) this.#hasFolderFailed = true;
     if (reply.type === 'refused') request?.opened.reject(unpackError(reply.error));
     else
       request?.closed.resolve({

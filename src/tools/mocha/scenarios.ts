@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describe, it, type Suite } from 'mocha';
+import { after, before, describe, it, type Suite } from 'mocha';
+import { reuseDiskThreads } from '../../../actors/storage/disk/disk-thread-pool.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { emitWarning, inert } from '../../../actors/support/inert.ts';
 import { moduleExists, moduleUrlOf } from '../../../actors/support/module-files.ts';
@@ -83,6 +84,14 @@ export function scenarios(folder: string | URL, options: ScenarioTestOptions = {
   const place = on === undefined ? 'as processes' : `on ${on}`;
   const title = `scenarios of ${basename(path)}${protocol === undefined ? '' : ` on ${protocol}`}`;
   return defineSuite(hosts ? `${title}, ${place}` : title, () => {
+    let reuse: AsyncDisposable | undefined;
+    before(() => {
+      reuse = reuseDiskThreads();
+    });
+    after(async function () {
+      this.timeout(timeoutMs);
+      await reuse?.[Symbol.asyncDispose]();
+    });
     for (const pair of pairs) {
       it(pair.name, async () => {
         // Abort before Mocha's own timeout, so that the cluster is stopped before the test ends.
