@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import type { ResourceLimits, Transferable, Worker } from 'node:worker_threads';
 import type { Piscina } from 'piscina';
+import { codeCacheData } from './code-cache.ts';
 import { ExitGate } from './exit-gate.ts';
 import { ensureSupportedRuntime } from './runtime.ts';
 import { poolOptions } from './worker-threads.ts';
@@ -34,7 +35,7 @@ export class LastingThread {
     // Inside an ES module bundle, an imported Piscina would throw before Synod could explain the cause.
     const piscina = createRequire(import.meta.url)('piscina') as typeof import('piscina');
     this.#pool = new piscina.Piscina({
-      ...poolOptions(filename, this.#gate.workerData),
+      ...poolOptions(filename, { ...this.#gate.workerData, ...codeCacheData() }),
       minThreads: 0,
       maxThreads: 1,
       // The default setting blocks the thread's event loop between tasks.

@@ -1,10 +1,15 @@
-import { reuseDiskThreads } from '../../actors/storage/disk/disk-thread-pool.ts';
 import { inert, inertLines } from '../../actors/support/inert.ts';
 import { isError } from '../../actors/support/realms.ts';
 import { UnreadableTextError } from '../errors.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exit-status.ts';
 import { BadScenarioError } from '../tools/scenario/errors.ts';
-import { type PairOptions, runPair, type ScenarioPair, scenariosOf } from '../tools/scenario/folder.ts';
+import {
+  beginSuite,
+  type PairOptions,
+  runPair,
+  type ScenarioPair,
+  scenariosOf,
+} from '../tools/scenario/folder.ts';
 import { drawMismatch, type Mismatch } from '../tools/scenario/output/expectation.ts';
 import { colorsFor } from '../tools/shell/terminal.ts';
 
@@ -30,7 +35,7 @@ export async function runFolder(folder: string, options: FolderOptions): Promise
   const tally: Record<Result, number> = { passed: 0, updated: 0, differs: 0, failed: 0, bad: 0 };
   const width = Math.max(...pairs.map(({ name }) => name.length));
   const startedMs = performance.now();
-  await using _ = reuseDiskThreads();
+  await using _ = await beginSuite();
   for (const pair of pairs) {
     const outcome = await runOne(pair, options);
     tally[outcome.result]++;

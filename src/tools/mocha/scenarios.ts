@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { after, before, describe, it, type Suite } from 'mocha';
-import { reuseDiskThreads } from '../../../actors/storage/disk/disk-thread-pool.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { emitWarning, inert } from '../../../actors/support/inert.ts';
 import { moduleExists, moduleUrlOf } from '../../../actors/support/module-files.ts';
@@ -12,7 +11,7 @@ import type { CreateClusterOptions } from '../../cluster/create-cluster.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
 import { TESTBED_RULES, type TestbedOptions, testbedOf } from '../../cluster/testbed/testbed.ts';
 import { CLUSTER_PROTOCOL_NAMES } from '../built-in-protocols.ts';
-import { runPair, scenariosOf } from '../scenario/folder.ts';
+import { beginSuite, runPair, scenariosOf } from '../scenario/folder.ts';
 import { visible } from '../scenario/output/compare.ts';
 import { isUpdateRequested, type Mismatch } from '../scenario/output/expectation.ts';
 import type { ComparedLine } from '../scenario/output/line-diff.ts';
@@ -84,13 +83,14 @@ export function scenarios(folder: string | URL, options: ScenarioTestOptions = {
   const place = on === undefined ? 'as processes' : `on ${on}`;
   const title = `scenarios of ${basename(path)}${protocol === undefined ? '' : ` on ${protocol}`}`;
   return defineSuite(hosts ? `${title}, ${place}` : title, () => {
-    let reuse: AsyncDisposable | undefined;
-    before(() => {
-      reuse = reuseDiskThreads();
+    let shared: AsyncDisposable | undefined;
+    before(async function () {
+      this.timeout(SCENARIO_TIMEOUT_MS);
+      shared = await beginSuite();
     });
     after(async function () {
-      this.timeout(timeoutMs);
-      await reuse?.[Symbol.asyncDispose]();
+      this.timeout(SCENARIO_TIMEOUT_MS);
+      await shared?.[Symbol.asyncDispose]();
     });
     for (const pair of pairs) {
       it(pair.name, async () => {

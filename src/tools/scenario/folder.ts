@@ -1,5 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { cacheCodeIn } from '../../../actors/platform/code-cache.ts';
+import { reuseDiskThreads } from '../../../actors/storage/disk/disk-thread-pool.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { readTextFile } from '../../support/text-file.ts';
 import { type ExpectOptions, runExpecting } from './output/expectation.ts';
 import { loadScenario } from './scenario.ts';
@@ -23,6 +26,19 @@ export function scenariosOf(folder: string): ScenarioPair[] {
     test: join(folder, `${name}.test`),
     expected: join(folder, `${name}.sol`),
   }));
+}
+
+/** Makes each script start sooner, with the compiled code and the disk threads of the earlier ones, until the result is disposed. */
+export async function beginSuite(): Promise<AsyncDisposable> {
+  const shared = new AsyncDisposableStack();
+  // A script in the simulator or in memory needs no temporary folder, and any other reports the error itself.
+  const cache = await temporaryFolder().catch(() => undefined);
+  if (cache !== undefined) {
+    shared.use(cache);
+    shared.use(cacheCodeIn(cache.path));
+  }
+  shared.use(reuseDiskThreads());
+  return shared;
 }
 
 /** Options for running a script and comparing its output. */

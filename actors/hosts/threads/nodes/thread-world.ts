@@ -9,6 +9,7 @@ import { programNameIn } from '../../../core/user-programs.ts';
 import { pause, type Random, seededRandom, type World } from '../../../core/world.ts';
 import type { Admission } from '../../../network/identity/local-member.ts';
 import type { NodeNetwork } from '../../../network/node-network.ts';
+import { saveCompiledCode } from '../../../platform/code-cache.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
 import { importBeside } from '../../../platform/import-beside.ts';
 import { nextTurn, PROCESS_ID, realClock, timeMs } from '../../../platform/real-time.ts';
@@ -188,6 +189,7 @@ export class ThreadWorld implements World {
     });
     this.#program = loaded;
     this.#node.load(loaded);
+    saveCompiledCode();
     // Node.js reports an unhandled rejection after the microtasks. One that the module left must still fail the start.
     await nextTurn();
     warnOfUnhandledRejections((warning) => this.warn(warning));

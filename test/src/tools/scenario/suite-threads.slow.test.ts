@@ -1,6 +1,9 @@
 import { spawn } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { beginSuite, runPair, scenariosOf } from '../../../../src/tools/scenario/folder.ts';
 import { moduleBeside, nodeArguments, ROOT } from '../../../files.ts';
 import { type Ended, ended, Workplace } from '../../cli/synod-process.ts';
 
@@ -33,4 +36,46 @@ describe('the threads of a folder of scripts', () => {
       expect(stderr.match(DISK_THREAD)).to.have.length(2);
       expect(stderr.match(NODE_THREAD_WITH_USUAL_HEAP)).to.have.length(4);
     });
+});
+
+describe('the compiled code of a suite', () => {
+  /** Returns a module whose application reports its version, its number of calls, and its thread's cache. */
+  const probeOf = (version: number, report: string): string => `
+    import { readdirSync, writeFileSync } from 'node:fs';
+    import { getCompileCacheDir } from 'node:module';
+    let calls = 0;
+    export const probe = {
+      name: 'probe',
+      module: import.meta.url,
+      query() {},
+      apply() {
+        writeFileSync(${JSON.stringify(report)}, getCompileCacheDir());
+        return [${version}, ++calls, readdirSync(getCompileCacheDir()).length > 10];
+      },
+    };`;
+
+  it('is cached until the suite ends, and hides neither a change of a module nor its fresh state', async () => {
+    using place = new Workplace();
+    const report = place.file('cache.txt', '');
+    place.file('a.test', '# application: ./probe.mjs\nstart 1 1\nexecute 0 1\n');
+    {
+      await using _ = await beginSuite();
+      for (const version of [1, 1, 2]) {
+        place.file('probe.mjs', probeOf(version, report));
+        place.file('a.sol', `[${version},1,true]\n`);
+        expect(await runPair(scenariosOf(place.path)[0]!)).to.equal(undefined);
+      }
+    }
+    expect(existsSync(dirname(readFileSync(report, 'utf8')))).to.equal(false);
+  });
+
+  it('is not needed if there is no temporary folder', async () => {
+    using place = new Workplace();
+    place.file('a.test', 'start 1 1\nget 0 k\n');
+    place.file('a.sol', 'k:ERR_KEY\n');
+    const { status } = await place.run(['run', '--journal', 'memory', place.path], '', {
+      TMPDIR: place.file('file', ''),
+    });
+    expect(status).to.equal(0);
+  });
 });
