@@ -104,6 +104,7 @@ export class Queries implements GatewayUser {
     }
     const { linearizable, groups } = batch;
     if (linearizable) this.#gateway.noteServed(node);
+    if (message.isLarge === true) this.#postponeFrom(id, node);
     settle(batch, message as Answers);
     const rest = groups.filter((calls) => !calls.isSettled);
     if (askAgain !== true && rest.length > 0) return;
@@ -132,6 +133,13 @@ export class Queries implements GatewayUser {
   close(): void {
     const batched = [...this.#batches.values()].flatMap(({ groups }) => groups);
     for (const calls of [...batched, ...this.#waiting]) calls.rejectRest(() => new ClosedError('a query'));
+  }
+
+  /** The batches behind a large response are late, not lost. Resending them would multiply the node's work. */
+  #postponeFrom(first: number, node: string): void {
+    const nowMs = this.#gateway.clock.now();
+    for (const [id, { sentTo, backoff }] of this.#batches)
+      if (id >= first && sentTo === node) backoff.reset(nowMs);
   }
 
   /** If the gateway keeps its target for now, the batch is resent like one without a response. */

@@ -88,6 +88,22 @@ describe('concurrent queries', () => {
     expect(await values).to.deep.equal(['A', undefined, '', 'D']);
   });
 
+  it('are not resent while they wait behind large responses, but are if a later one overtakes them', async () => {
+    const { host, store } = openStore();
+    for (const key of KEYS) {
+      store.get(key).catch(() => {});
+      await host.pass(1);
+    }
+    const [lost, ...others] = host.arrived.splice(0);
+    const idOf = (query: typeof lost): number => (query!.message as Query).id;
+    for (const query of others) {
+      await host.pass(200);
+      host.answer(query, { type: 'answers', id: idOf(query), first: 0, answers: [['x']], isLarge: true });
+    }
+    expect(host.arrived.map(idOf)).to.deep.equal([idOf(lost)]);
+    await host.pass(20_000);
+  });
+
   it('are resent from the first unanswered query after a partial response, and fail individually', async () => {
     const { host, store } = openStore();
     const values = Promise.all(KEYS.map((key) => store.get(key).catch(({ code }) => code)));
