@@ -1,5 +1,5 @@
 import type { JournalKey } from '../storage/journal.ts';
-import type { Span } from './span.ts';
+import { asBuffer, type Span } from './span.ts';
 
 /*
  * An order-preserving encoding of key parts. No encoded part is a prefix of another.
@@ -168,12 +168,13 @@ export function boundsBelowBytes(prefix: Uint8Array): { start: Buffer; end: Buff
 }
 
 /**
- * Decodes the output of {@link keyBytes}.
+ * Decodes the output of {@link keyBytes}, or its parts from the offset `start` on.
  * @throws RangeError if the bytes are not a valid key.
  */
-export function keyOf(bytes: Uint8Array): JournalKey {
+export function keyOf(encoded: Uint8Array, start: number = 0): JournalKey {
+  const bytes = asBuffer(encoded);
   const key: (string | number)[] = [];
-  let position = 0;
+  let position = start;
   while (position < bytes.length) {
     const tag = bytes[position];
     position += 1;
@@ -183,9 +184,13 @@ export function keyOf(bytes: Uint8Array): JournalKey {
         value = value * 256 + bytes[position]!;
       key.push(value);
     } else if (tag === STRING_TAG) {
-      const end = bytes.indexOf(STRING_END, position);
-      if (end < 0) throw new RangeError('a key contains an unterminated string');
-      key.push(unescaped(bytes.subarray(position, end)));
+      let end = position;
+      let hasEscapes = false;
+      for (; end < bytes.length && bytes[end] !== STRING_END; end++) hasEscapes ||= bytes[end] === ESCAPE;
+      if (end === bytes.length) throw new RangeError('a key contains an unterminated string');
+      key.push(
+        hasEscapes ? unescaped(bytes.subarray(position, end)) : bytes.toString(undefined, position, end),
+      );
       position = end + 1;
     } else {
       throw new RangeError('a key contains an invalid part');

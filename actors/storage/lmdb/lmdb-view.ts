@@ -74,6 +74,8 @@ export class LmdbView implements JournalView, Disposable {
   ): IterableIterator<readonly [JournalKey, Uint8Array]> {
     const { start: first, end } = boundsBelow(prefix, from);
     if (end.byteLength > KEY_BYTES_MAX) return;
+    // The upper bound is the prefix and one more byte.
+    const prefixBytes = end.byteLength - 1;
     try {
       for (let start: Buffer | undefined = first; start !== undefined;) {
         const tables = this.#tables;
@@ -83,7 +85,7 @@ export class LmdbView implements JournalView, Disposable {
           : this.#inLmdb(start, end);
         start = undefined;
         for (const [key, payload] of entries) {
-          yield [keyOf(key), payload];
+          yield [prefix.concat(keyOf(key, prefixBytes)), payload];
           if (!hasTables || !tables.isEmpty) continue;
           // The tables were closed while the iterator was suspended. Resume after this key.
           start = Buffer.concat([key, Buffer.of(0)]);
@@ -178,5 +180,7 @@ function payloadIn({ record }: WriteCursor): Buffer | undefined {
 }
 
 function copyOf({ bytes, start, end }: Span, droppedBytes: number): Buffer {
-  return Buffer.from(bytes.subarray(start, end - droppedBytes));
+  const copy = Buffer.allocUnsafe(end - droppedBytes - start);
+  bytes.copy(copy, 0, start, end - droppedBytes);
+  return copy;
 }
