@@ -98,6 +98,11 @@ export class Backoff {
     this.#waitMs = Math.min(this.#waitMs * 2, RETRY_MS_MAX);
   }
 
+  /** Begins the current delay again. */
+  restart(nowMs: number): void {
+    this.#sinceMs = nowMs;
+  }
+
   /** Restarts with the initial delay. Called after a response or a first transmission. */
   reset(nowMs: number): void {
     this.#sinceMs = nowMs;

@@ -197,12 +197,13 @@ export class Gateway {
 
   /** Schedules {@link GatewayUser.flush} for all users, to run after the current event. */
   requestFlush(): void {
-    if (this.#flushRequested) return;
-    this.#flushRequested = true;
-    this.clock.soon(() => {
-      this.#flushRequested = false;
-      this.#flush();
-    });
+    if (!this.#flushRequested) {
+      this.#flushRequested = true;
+      this.clock.soon(() => {
+        this.#flushRequested = false;
+        this.#flush();
+      });
+    }
     this.#requestTick();
   }
 

@@ -139,7 +139,7 @@ export class Queries implements GatewayUser {
   #postponeFrom(first: number, node: string): void {
     const nowMs = this.#gateway.clock.now();
     for (const [id, { sentTo, backoff }] of this.#batches)
-      if (id >= first && sentTo === node) backoff.reset(nowMs);
+      if (id >= first && sentTo === node) backoff.restart(nowMs);
   }
 
   /** If the gateway keeps its target for now, the batch is resent like one without a response. */

@@ -64,12 +64,11 @@ function answerEach(id: number, queries: readonly ApplicationQuery[], state: Que
   const sizes: number[] = [];
   let bytes = 0;
   for (const { 0: name, 1: query } of queries) {
-    const answer = answerTo(name, query, state);
-    const size = estimateBytes(answer[0]);
+    const { answer, size } = sizedAnswerTo(name, query, state);
     bytes += size;
     if (bytes > ANSWERS_BYTES_MAX && answers.length > 0) break;
-    answers.push(limited(name, answer, size));
-    sizes.push(answers.at(-1) === answer ? size : 0);
+    answers.push(answer);
+    sizes.push(size);
   }
   const messages = partsBySize(sizes, (size) => size).map(
     ({ from, items, bytes }): Answers => ({
@@ -92,7 +91,7 @@ export function answerIfNewer(watcher: Watcher, state: ReplicatedState): Followe
   const version = state.version(watcher.application);
   // The version of an unknown application would never change, so its error is not held back.
   if (version <= watcher.newerThan && state.known.has(watcher.application)) return undefined;
-  const answer = limited(watcher.application, answerTo(watcher.application, watcher.query, state));
+  const { answer } = sizedAnswerTo(watcher.application, watcher.query, state);
   return { type: 'followed', id: watcher.id, answer, version };
 }
 
@@ -111,10 +110,12 @@ function answerTo(name: string, query: unknown, state: QueriedState): Answer {
   }
 }
 
-/** Replaces an answer that is too large to send with an error. */
-function limited(name: string, answer: Answer, estimatedBytes = estimateBytes(answer[0])): Answer {
-  const bytes = packedBytesOver(RESULT_BYTES_MAX, answer[0], estimatedBytes);
-  return bytes === undefined ? answer : tooLargeAnswer(name, bytes);
+/** Runs one query, and estimates the size of its answer. An answer that is too large to send becomes an error. */
+function sizedAnswerTo(name: string, query: unknown, state: QueriedState): { answer: Answer; size: number } {
+  const answer = answerTo(name, query, state);
+  const size = estimateBytes(answer[0]);
+  const bytes = packedBytesOver(RESULT_BYTES_MAX, answer[0], size);
+  return bytes === undefined ? { answer, size } : { answer: tooLargeAnswer(name, bytes), size: 0 };
 }
 
 function tooLargeAnswer(name: string, bytes?: number): Answer {

@@ -26,6 +26,8 @@ export interface LockRequest {
   readonly expiryMs: number;
   /** The position of the operation that has queued the request. */
   readonly ticket: number;
+  /** The client's number for the last `acquire`, which has renewed the lease. */
+  readonly attempt: number;
   /** Set once the request holds the lock. */
   readonly token?: number;
 }
@@ -42,7 +44,7 @@ export interface Values {
 
 type State = TypedState<Values>;
 
-export interface Acquire extends Pick<LockRequest, 'name' | 'value' | 'leaseMs'> {
+export interface Acquire extends Pick<LockRequest, 'name' | 'value' | 'leaseMs' | 'attempt'> {
   readonly id: string;
   readonly waits: boolean;
 }
@@ -70,30 +72,30 @@ const definition = defineApplication<Values>()({
   version: '1',
   usesTime: true,
   operations: {
-    /** Adds a request, or renews it. Returns its ticket, and its token if it holds the lock. */
-    acquire({ id, name, value, leaseMs, waits }: Acquire, state) {
+    /** Adds a request, or renews it. Returns its token if it holds the lock. */
+    acquire({ id, name, value, leaseMs, attempt, waits }: Acquire, state) {
       checkOption(LOCK_NAME, name, 'name');
       checkOption(required(LEASE_MS), leaseMs, 'leaseMs');
       removeExpired(state);
       const known = state.get(`request/${id}`);
       if (known !== undefined) {
-        renew(state, id, known);
+        renew(state, id, { ...known, attempt });
       } else if (waits || state.get(`holder/${name}`) === undefined) {
-        const request = { name, value, leaseMs, expiryMs: 0, ticket: state.position };
+        const request = { name, value, leaseMs, attempt, expiryMs: 0, ticket: state.position };
         renew(state, id, request);
         state.put(queueKey(request), id);
         grantIfFree(state, name);
       }
-      const { token, ticket } = state.get(`request/${id}`) ?? {};
-      return { token, ticket, nextExpiryInMs: nextExpiryInMs(state) };
+      return { token: state.get(`request/${id}`)?.token, nextExpiryInMs: nextExpiryInMs(state) };
     },
 
-    /** Returns false if the request has expired. */
+    /** Returns false if the request does not hold its lock. */
     renew({ id }: { id: string }, state) {
       removeExpired(state);
       const request = state.get(`request/${id}`);
-      if (request !== undefined) renew(state, id, request);
-      return request !== undefined;
+      if (request?.token === undefined) return false;
+      renew(state, id, request);
+      return true;
     },
 
     release({ id }: { id: string }, state) {

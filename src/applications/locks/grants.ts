@@ -10,10 +10,10 @@ const byClient = new WeakMap<Client, Grants>();
 /** The grant of one request. */
 export interface ExpectedGrant extends Disposable {
   /**
-   * Returns a signal that is aborted, with the token as its reason, once the request with this ticket is granted. A grant with
-   * another ticket is that of an earlier request with the same id, which has expired.
+   * Returns a signal that is aborted, with the token as its reason, once the request is granted under the lease of this attempt. A
+   * grant after an earlier attempt may have expired since, or may be from before a restore.
    */
-  signalFor(ticket: number | undefined): AbortSignal;
+  signalFor(attempt: number): AbortSignal;
 }
 
 /** Tells the waiters of one client when their requests are granted. They share one watch. */
@@ -50,10 +50,10 @@ export class Grants {
       check();
     });
     return {
-      signalFor: (ticket) => {
+      signalFor: (attempt) => {
         const controller = new AbortController();
         check = () => {
-          if (granted !== undefined && granted.ticket === ticket) controller.abort(granted.token);
+          if (granted?.attempt === attempt) controller.abort(granted.token);
         };
         check();
         this.#watch(id);

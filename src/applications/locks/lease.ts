@@ -101,17 +101,17 @@ export class Lease {
     const operation = { type: 'acquire', ...this.#request, waits } as const;
     const options = waits ? { signal, timeoutMs: NO_TIMEOUT } : { signal };
     using grant = Grants.of(this.#client).expect(operation.id);
-    for (let lateGrants = 0; ;) {
+    for (let attempt = 1, lateGrants = 0; ; attempt++) {
       const sentMs = this.#clock.now();
       const result = await this.#client
-        .execute(lockService, operation, options)
+        .execute(lockService, { ...operation, attempt }, options)
         .catch(ignoreTransient(waits));
       signal.throwIfAborted();
       if (result?.token === undefined) {
         // One operation removes a limited number of expired requests.
         if (result?.nextExpiryInMs === 0) continue;
         if (!waits) return undefined;
-        const granted = grant.signalFor(result?.ticket);
+        const granted = grant.signalFor(attempt);
         const waitMs = result === undefined ? RETRY_MS : (result.nextExpiryInMs ?? 0) + 1;
         await sleep(this.#clock, Math.min(waitMs, this.#renewalMs), AbortSignal.any([signal, granted]));
         signal.throwIfAborted();

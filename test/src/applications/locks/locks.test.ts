@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { expect } from 'chai';
-import type { LockRequest } from '../../../../src/applications/locks/application.ts';
+import { type LockRequest, lockService } from '../../../../src/applications/locks/application.ts';
 import { openLocks } from '../../../../src/applications/locks/client.ts';
 import { PROTOCOL_NAMES } from '../../../../src/cluster/protocols.ts';
 import { rejectionOf } from '../../../errors.ts';
@@ -217,6 +217,56 @@ describe('a waiter', () => {
     expect([lateGrants, third.token, token]).to.deep.equal([1, 3, undefined]);
     await service.drive(Promise.all([third.release(), next]));
     expect(token).to.equal(4);
+  });
+
+  it('ignores a grant from before a restore, after which its place in the queue repeats', async () => {
+    await using service = await Service.start('raft');
+    const { cluster, drive, world } = service;
+    const stop = () => drive(Promise.all(cluster.nodes.map((node) => cluster.crash(node))));
+    const start = () => drive(Promise.all(cluster.nodes.map((node) => cluster.restart(node))));
+    await stop();
+    const disks = world.nodes.flatMap((node) => [world.diskOf(node), world.storeDiskOf(node)]);
+    const copies = disks.map(({ records }) => [...records.from('')]);
+    await start();
+    const bens = service.add();
+    const first = await drive(openLocks(service.add().client).acquire('import'));
+    const next = openLocks(bens.client).acquire('import');
+    await service.wait(200);
+    // The waiter sees its grant too late to use it, and cannot confirm it.
+    bens.pause(3000);
+    await drive(first.release());
+    await service.wait(100);
+    bens.isCutOff = true;
+    await service.wait(3500);
+    await stop();
+    for (const [index, disk] of disks.entries()) {
+      disk.erase();
+      for (const record of copies[index]!) disk.records.put(record);
+    }
+    await start();
+    const restored = await drive(openLocks(service.add().client).acquire('import'));
+    const wasReleased = next.then(() => restored.signal.aborted);
+    bens.isCutOff = false;
+    await service.wait(2 * LEASE_MS);
+    await drive(restored.release());
+    expect(await drive(wasReleased)).to.equal(true);
+  });
+
+  it('cannot renew its request as a holder', async () => {
+    await using service = await Service.start('raft');
+    const { client } = service.add();
+    const request = {
+      type: 'acquire',
+      name: 'a',
+      value: 0,
+      leaseMs: LEASE_MS,
+      attempt: 1,
+      waits: true,
+    } as const;
+    const ids = ['holder', 'waiter'];
+    await service.drive(Promise.all(ids.map((id) => client.execute(lockService, { ...request, id }))));
+    const renewals = ids.map((id) => client.execute(lockService, { type: 'renew', id }));
+    expect(await service.drive(Promise.all(renewals))).to.deep.equal([true, false]);
   });
 
   it('shares one watch with the other waiters of its client, which ends soon after the last wait', async () => {
