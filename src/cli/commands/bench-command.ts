@@ -1,5 +1,5 @@
-import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
@@ -280,7 +280,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
         typeof protocol === 'string',
       );
       checkPlacement(options);
-      if (options.plot !== undefined) checkOutput('--plot', options.plot, PLOT_FILE);
+      if (options.plot !== undefined) checkPlot(options.plot);
       const hosts = options.on === undefined ? undefined : testbedIn(options);
       const testbed = hosts && { ...hosts, disk: options.data && resolve(options.data) };
       if (typeof protocol === 'string')
@@ -329,6 +329,14 @@ function protocolsOrModule(text: string): readonly SimulatedProtocolName[] | str
   return looksLikePath(text)
     ? protocolAmong(SIMULATED_PROTOCOL_NAMES, text)
     : listOf('--protocol', SIMULATED_PROTOCOL_NAMES)(text);
+}
+
+function checkPlot(path: string): void {
+  if (!existsSync(dirname(path)))
+    throw new UsageError(
+      `--plot: the folder ${dirname(path)} does not exist. Create it, or choose another path`,
+    );
+  checkOutput('--plot', path, PLOT_FILE);
 }
 
 const HOSTS_USAGE =
@@ -393,7 +401,7 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
 }
 
 function statusOf(rows: readonly AnyRow[]): number {
-  const unmeasured = unmeasuredIn(rows);
+  const unmeasured = rows.length === 0 ? ['nothing was measured. Lower --in-flight'] : unmeasuredIn(rows);
   for (const line of unmeasured) writeError(`synod: undecided: ${line}\n`);
   return unmeasured.length === 0 ? EXIT_OK : EXIT_UNKNOWN;
 }
@@ -401,11 +409,16 @@ function statusOf(rows: readonly AnyRow[]): number {
 /**
  * @throws UsageError if `--hosts` or `--peer` conflicts with the other options, or if etcd is not installed.
  */
-function checkPeer({ protocol, hosts, peer }: BenchArguments): void {
+function checkPeer({ protocol, hosts, peer, journal, operations }: BenchArguments): void {
   const isLog = protocol.every((name) => name !== 'eventual' && name !== 'actors');
   if (hosts !== undefined && protocol.includes('actors')) throw new UsageError(HOSTS_USAGE);
   if (peer === undefined) return;
   if (!isLog) throw new UsageError('--peer requires --protocol paxos, raft, 2pc or paxos-commit');
+  if (journal === 'memory')
+    throw new UsageError('--peer requires --journal lmdb, because etcd always flushes to disk');
+  const compared = [...STORE_OPERATIONS, ...COORDINATION_OPERATIONS];
+  if (operations !== undefined && among(operations, compared).length === 0)
+    throw new UsageError(`--peer requires one of the --operations ${compared.join(', ')}`);
   if (!hasEtcd())
     throw new UsageError('--peer etcd: `etcd` was not found on the PATH. On Debian, install etcd-server');
 }

@@ -43,7 +43,8 @@ export async function prepareTrials(
       OPERATION_KINDS[operation].inFlightMax?.(workload.valueBytes) ?? Number.POSITIVE_INFINITY;
     const subject = valueBytes === undefined ? operation : `${operation} of ${valueBytes}-byte values`;
     if (plan.inFlight.some((level) => level > inFlightMax))
-      plan.note?.(`${subject} is measured with at most ${inFlightMax} in flight`);
+      plan.note?.(`${subject} has no row for more than ${inFlightMax} in flight`);
+    if (plan.inFlight.every((level) => level > inFlightMax)) continue;
     for (const { name, system } of contestants) {
       const open = loadOn(system, workload);
       if (open === undefined) continue;

@@ -112,7 +112,8 @@ class EtcdProcess {
   }
 
   async end(): Promise<void> {
-    if (!this.hasEnded) this.#process.kill();
+    // On SIGTERM, a leader waits for seconds to hand over to peers that have stopped. The data is discarded anyway.
+    if (!this.hasEnded) this.#process.kill('SIGKILL');
     await this.#closed;
   }
 }

@@ -92,6 +92,9 @@ describe('synod bench', () => {
     ['--operations', 'writes'],
     ['--hosts', '3', '--nodes', '3'],
     ['--protocol', 'actors', '--peer', 'etcd'],
+    ['--peer', 'etcd', '--journal', 'memory'],
+    ['--peer', 'etcd', '--operations', 'execute'],
+    ['--plot', 'no-such-folder/rates.svg'],
     ['--protocol', '2pc', '--operations', 'failover'],
     ['--protocol', '2pc', '--operations', 'lock'],
     ['--operations', 'transaction'],
@@ -117,10 +120,19 @@ describe('synod bench', () => {
         .configureOutput({ writeErr: () => {} });
       const outcome = await command.parseAsync(args, { from: 'user' }).catch((error: unknown) => error);
       expect(String(outcome)).to.match(
-        /is not one of|--data requires|restart requires|Allowed choices are lmdb, memory|does not support (failover|lock|transaction)|--value-bytes does not apply|an integer from|2pc requires|--coordinator requires|--hosts requires|--peer requires/,
+        /is not one of|--data requires|restart requires|Allowed choices are lmdb, memory|does not support (failover|lock|transaction)|--value-bytes does not apply|an integer from|2pc requires|--coordinator requires|--hosts requires|--peer requires|no-such-folder does not exist/,
       );
     });
   }
+
+  it('exits with status 3 if no operation has a row', async () => {
+    const line = 'bench --operations lock --in-flight 65 --nodes 1 --seconds 1 --rounds 1';
+    const { status, stderr } = await workplace.run(line.split(' '));
+    expect(stderr)
+      .to.include('lock has no row for more than 64 in flight')
+      .and.include('nothing was measured');
+    expect(status).to.equal(3);
+  });
 
   it('exits with status 2 for an invalid option value', async () => {
     const { status, stdout, stderr } = await workplace.run(['bench', '--seconds', '0']);

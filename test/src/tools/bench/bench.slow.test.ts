@@ -66,7 +66,7 @@ describe('the value sizes of a benchmark', () => {
       bench({ ...plan, operations: ['scan'], valueBytes: [10_000], inFlight: [64, 65] }),
     );
     expect(rows).to.have.lengthOf(1);
-    expect(notes).to.deep.equal(['scan of 10000-byte values is measured with at most 64 in flight']);
+    expect(notes).to.deep.equal(['scan of 10000-byte values has no row for more than 64 in flight']);
   });
 
   it('reach the transactional store, through writes and transactions', async () => {
