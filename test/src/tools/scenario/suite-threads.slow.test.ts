@@ -54,6 +54,11 @@ describe('the compiled code of a suite', () => {
       },
     };`;
 
+  // A thread prefers the cache that this variable names, and CI sets it.
+  const { NODE_COMPILE_CACHE } = process.env;
+  before(() => Reflect.deleteProperty(process.env, 'NODE_COMPILE_CACHE'));
+  after(() => Object.assign(process.env, NODE_COMPILE_CACHE && { NODE_COMPILE_CACHE }));
+
   it('is cached until the suite ends, and hides neither a change of a module nor its fresh state', async () => {
     using place = new Workplace();
     const report = place.file('cache.txt', '');
