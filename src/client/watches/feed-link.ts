@@ -29,8 +29,6 @@ export class FeedLink {
   #outdatedPoll = 0;
   /** Whether the last poll was urgent, and has no response yet. */
   #isWaiting = false;
-  /** Whether the next poll waits for the gateway's tick. */
-  #isResting = false;
 
   constructor(gateway: Gateway, client: string, node: string) {
     this.#gateway = gateway;
@@ -83,8 +81,7 @@ export class FeedLink {
   }
 
   resendIfDue(nowMs: number): void {
-    if (this.#isResting) this.poll(false);
-    else if (this.isWaiting && this.#backoff.retryIfDue(nowMs)) this.#send(true);
+    if (this.isWaiting && this.#backoff.retryIfDue(nowMs)) this.#send(true);
   }
 
   poll(isUrgent: boolean, asksAgain = false): void {
@@ -92,8 +89,7 @@ export class FeedLink {
     this.#send(isUrgent || this.#edits.length > 0, asksAgain);
   }
 
-  /** @param deliver Returns false if other feeds have delivered the entry already. */
-  receive(response: FeedEntries, deliver: (entry: FeedEntry) => boolean): void {
+  receive(response: FeedEntries, deliver: (entry: FeedEntry) => void): void {
     const { poll, epoch, edited, first, entries, positions } = response;
     this.#epoch = epoch;
     if (first > this.#received) {
@@ -102,17 +98,13 @@ export class FeedLink {
     }
     const fresh = entries.slice(this.#received - first);
     this.#received += fresh.length;
-    const firstDeliveries = fresh.filter(deliver).length;
+    for (const entry of fresh) deliver(entry);
     for (const [application, position] of positions)
       this.#positions.set(application, Math.max(position, this.positionOf(application)));
     this.#edited += this.#edits.splice(0, Math.max(0, edited - this.#edited)).length;
-    // Only a response that drains the feed has positions.
-    const isRedundant = fresh.length > 0 && firstDeliveries === 0 && positions.length > 0;
-    if (poll !== this.#poll) {
-      // A response to an earlier poll that brings nothing new must not double the polls.
-      if (fresh.length > 0) this.poll(this.#isWaiting);
-    } else if (isRedundant && this.#edits.length === 0) this.#rest();
-    else this.poll(false);
+    // A response to an earlier poll that brings nothing new must not double the polls.
+    if (poll === this.#poll) this.poll(false);
+    else if (fresh.length > 0) this.poll(this.#isWaiting);
   }
 
   end(): void {
@@ -120,18 +112,10 @@ export class FeedLink {
     this.#gateway.send(this.#client, this.node, message);
   }
 
-  /** Lets the writes accumulate in a feed that is slower than another, so that each costs the cluster only one response. */
-  #rest(): void {
-    this.#isWaiting = false;
-    this.#isResting = true;
-    this.#gateway.requestFlush();
-  }
-
   #send(isUrgent: boolean, asksAgain = false): void {
     const edits = this.#edits.slice(0, POLL_EDITS_MAX);
     this.#sentEdits = this.#edited + edits.length;
     this.#isWaiting = isUrgent;
-    this.#isResting = false;
     const message: PollFeed = {
       type: 'pollFeed',
       feed: this.name,

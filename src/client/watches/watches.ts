@@ -176,21 +176,18 @@ export class Watches implements GatewayUser {
     this.#linkNodes();
   }
 
-  /** Returns whether the entry is new to any watcher. */
-  #deliver(link: FeedLink, entry: FeedEntry): boolean {
+  #deliver(link: FeedLink, entry: FeedEntry): void {
     if ('watch' in entry) {
       const watcher = this.#watchers.get(entry.watch);
       watcher?.merge.addFeed(link, entry.position);
       if (watcher !== undefined) this.#unsettled.add(watcher);
-      return true;
+      return;
     }
     const index = this.#indexes.get(entry.application);
     const matches = new Map<Watcher, Write[]>();
     for (const write of entry.writes)
       for (const watcher of index?.matching(write[0]) ?? []) matches.getOrInsert(watcher, []).push(write);
-    const isNew = matches.keys().some(({ merge }) => entry.position > (merge.position ?? 0));
     for (const [watcher, writes] of matches) watcher.merge.add(link, entry.position, writes);
-    return isNew;
   }
 
   #hurry(watcher: Watcher): void {

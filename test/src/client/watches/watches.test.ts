@@ -76,20 +76,6 @@ for (const protocol of PROTOCOL_NAMES)
       expect([...entries.values()].map(([round]) => round)).to.deep.equal(keys.map(() => position));
     });
 
-    it('gets frequent changes at once from one node, and in batches from the others', async () => {
-      let responses = 0;
-      await using service = await Service.start(protocol);
-      const store = openKeyValueStore(service.add().client);
-      const watch = store.watch('config/');
-      await service.drive(take(watch));
-      service.world.watchFrames((frame) => {
-        responses += Number(Buffer.from(frame).includes('feedEntries'));
-      });
-      for (let count = 0; count < 100; count++)
-        await service.drive(Promise.all([store.put('config/a', `${count}`), take(watch)]), 15);
-      expect(responses).to.be.within(100, 170);
-    });
-
     it('sends no message for an unrelated write', async () => {
       let responses = 0;
       await using service = await Service.start(protocol);
