@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { pause, seededRandom } from '../../../../actors/core/world.ts';
 import { lockService } from '../../../../src/applications/locks/application.ts';
 import { type Lock, openLocks } from '../../../../src/applications/locks/client.ts';
+import type { Client } from '../../../../src/client/client.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { FAULTY_NETWORK, Service } from '../../client/watches/instances.ts';
@@ -20,7 +21,17 @@ interface Conditions {
 const WITHIN_BOUNDS: Conditions = { drift: 0.02, pauseMsMax: 0.05 * LEASE_MS };
 
 function nothingReached() {
-  return { grants: 0, losses: 0, abandonedWaits: 0 };
+  return { grants: 0, directHandovers: 0, losses: 0, abandonedWaits: 0 };
+}
+
+function observeResults(client: Client, observe: (result: unknown) => void): void {
+  client.execute = new Proxy(client.execute, {
+    async apply(execute, _, parameters) {
+      const result = await Reflect.apply(execute, client, parameters);
+      observe(result);
+      return result;
+    },
+  });
 }
 
 /** Three instances compete for two locks. Returns the violations. */
@@ -37,6 +48,7 @@ async function violationsOf(
   const { clock } = service.world;
   const violations: string[] = [];
   const lastHolders = new Map<string, { readonly token: number; readonly isAborted: () => boolean }>();
+  const tokensInResults = new Set<unknown>();
   const hold = async (lock: Pick<Lock, 'name' | 'token' | 'signal'>): Promise<void> => {
     const { name, token, signal } = lock;
     let hasEvent = false;
@@ -51,12 +63,15 @@ async function violationsOf(
       isAborted: () => (conditions.readsSignal ? signal.aborted : hasEvent),
     });
     reached.grants += 1;
+    if (!tokensInResults.has(token)) reached.directHandovers += 1;
     await pause(clock, random.integer(0, 3 * LEASE_MS));
     if (signal.aborted) reached.losses += 1;
   };
   let isRunning = true;
   const compete = async (): Promise<void> => {
-    const locks = openLocks(service.add(1 - drift()).client);
+    const { client } = service.add(1 - drift());
+    observeResults(client, (result) => tokensInResults.add(Object(result).token));
+    const locks = openLocks(client);
     while (isRunning) {
       const name = random.next() < 0.8 ? 'a' : 'b';
       const impatient = new AbortController();
