@@ -115,7 +115,7 @@ export function writeKeyText(text: string, target: Span): void {
 /** Decodes a string written by {@link writeKeyText}. */
 export function readKeyText(text: Span): string {
   const { bytes, start, end } = text;
-  return isPlainKeyText(text) ? bytes.toString('latin1', start, end) : unescaped(bytes.subarray(start, end));
+  return isPlainKeyText(text) ? bytes.toString('latin1', start, end) : textBetween(bytes, start, end);
 }
 
 /** Returns whether the bytes are ASCII and need no escaping in a key. */
@@ -184,13 +184,9 @@ export function keyOf(encoded: Uint8Array, start: number = 0): JournalKey {
         value = value * 256 + bytes[position]!;
       key.push(value);
     } else if (tag === STRING_TAG) {
-      let end = position;
-      let hasEscapes = false;
-      for (; end < bytes.length && bytes[end] !== STRING_END; end++) hasEscapes ||= bytes[end] === ESCAPE;
-      if (end === bytes.length) throw new RangeError('a key contains an unterminated string');
-      key.push(
-        hasEscapes ? unescaped(bytes.subarray(position, end)) : bytes.toString(undefined, position, end),
-      );
+      const end = bytes.indexOf(STRING_END, position);
+      if (end < 0) throw new RangeError('a key contains an unterminated string');
+      key.push(textBetween(bytes, position, end));
       position = end + 1;
     } else {
       throw new RangeError('a key contains an invalid part');
@@ -200,9 +196,13 @@ export function keyOf(encoded: Uint8Array, start: number = 0): JournalKey {
 }
 
 /** Decodes a string part, in which 01 01 stands for 00 and 01 02 for 01. */
+function textBetween(bytes: Buffer, start: number, end: number): string {
+  for (let position = start; position < end; position++)
+    if (bytes[position] === ESCAPE) return unescaped(bytes.subarray(start, end));
+  return bytes.toString(undefined, start, end);
+}
+
 function unescaped(bytes: Uint8Array): string {
-  if (!bytes.includes(ESCAPE))
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
   const plain: number[] = [];
   for (let position = 0; position < bytes.length; position++) {
     if (bytes[position] === ESCAPE) {

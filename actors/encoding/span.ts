@@ -63,6 +63,13 @@ export class Span {
     return position + length;
   }
 
+  /** Returns a copy of the first bytes. It may be part of Node.js's buffer pool. */
+  pooledCopy(length: number = this.length): Buffer {
+    const copy = Buffer.allocUnsafe(length);
+    this.bytes.copy(copy, 0, this.start, this.start + length);
+    return copy;
+  }
+
   /** Returns whether the buffer of `other` contains the same bytes at `position`. */
   isAt(other: Span, position: number): boolean {
     const { view, start, length } = this;

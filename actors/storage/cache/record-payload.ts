@@ -22,11 +22,7 @@ export function packable(value: unknown): Packable {
 
 /** Like {@link packable}, but faster. The bytes may be part of Node.js's buffer pool, so use {@link keepable} to retain them. */
 export function transientPackable(value: unknown): Packable {
-  if (isShortText(value)) return value;
-  const packed = packBorrowed(value);
-  const copy = Buffer.allocUnsafe(packed.length);
-  packed.bytes.copy(copy, 0, packed.start, packed.end);
-  return copy;
+  return isShortText(value) ? value : packBorrowed(value).pooledCopy();
 }
 
 /** Returns a value that retains no other memory. */

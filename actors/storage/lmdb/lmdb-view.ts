@@ -137,7 +137,7 @@ export class LmdbView implements JournalView, Disposable {
     try {
       let older = stored.next();
       while (writes.next() && writes.write.key.compare(bound) < 0) {
-        const key = copyOf(writes.write.key, 0);
+        const key = writes.write.key.pooledCopy();
         for (; older.done !== true; older = stored.next()) {
           const order = key.compare(older.value[0]);
           if (order < 0) break;
@@ -176,11 +176,5 @@ export class LmdbView implements JournalView, Disposable {
  * verified.
  */
 function payloadIn({ record }: WriteCursor): Buffer | undefined {
-  return record.length === 0 ? undefined : copyOf(record, CHECKSUM_BYTES);
-}
-
-function copyOf({ bytes, start, end }: Span, droppedBytes: number): Buffer {
-  const copy = Buffer.allocUnsafe(end - droppedBytes - start);
-  bytes.copy(copy, 0, start, end - droppedBytes);
-  return copy;
+  return record.length === 0 ? undefined : record.pooledCopy(record.length - CHECKSUM_BYTES);
 }
