@@ -3,7 +3,15 @@ import type { Rejection } from '../machines/shared/refusal.ts';
 
 export { BadOptionError, ClosedError } from '../actors/support/errors.ts';
 
-/** No response arrived in time. The operation may have taken effect, or may still take effect. */
+/**
+ * No response arrived in time. The operation may have taken effect, or may still take effect.
+ *
+ * If Synod knows why, `cause` is the error that explains it. A node that has recovered by then is not named as the
+ * cause, unless it has restarted after a storage error during the call.
+ *
+ * If a call of a cluster's client needs a node in its own process, and a storage error keeps stopping that node, the
+ * error has that code instead: `SYNOD_DISK_FULL`, `SYNOD_DISK_FAILED`, `SYNOD_PROCESS_LIMIT` or `SYNOD_STORAGE_FAILED`.
+ */
 export class TimeoutError extends SynodError {
   constructor(
     what: string,
@@ -50,8 +58,11 @@ export class OverloadedError extends SynodError {
 }
 
 /**
- * The cluster has dropped the client's session, because it had too many sessions or was restored from a
- * backup. The outcome of the operations in flight is unknown. The next operation opens a new session.
+ * The cluster has dropped the client's session. The outcome of the operations in flight is unknown. The next operation
+ * opens a new session.
+ *
+ * A session expires if more than 65,536 other clients were active since its last call, or if the data is restored from a
+ * backup or a copy. It also expires if an in-memory actor system loses its thread, or if PostgreSQL goes back in time.
  */
 export class SessionExpiredError extends SynodError {
   constructor(what: string) {

@@ -51,12 +51,12 @@ export class ProcessLimitError extends SynodError {
   }
 }
 
-/** The data folder belongs to another cluster. */
+/** The data folder belongs to another cluster, or has a format that this release cannot read. */
 export class WrongFolderError extends SynodError {
-  constructor(folder: string, difference: string, remedy?: string) {
+  constructor(folder: string, difference: string, remedy?: string, owner = 'another cluster') {
     super(
       'SYNOD_WRONG_FOLDER',
-      `the data folder ${folder} belongs to another cluster: ${difference}. ` +
+      `the data folder ${folder} belongs to ${owner}: ${difference}. ` +
         `The folder was not modified; ${remedy ?? 'use a folder that was created with these options, or an empty one'}`,
     );
   }

@@ -293,7 +293,12 @@ export class NotHereError extends SynodError {
   }
 }
 
-/** A node in another process is unreachable: the node has stopped, or the network is down. */
+/**
+ * A node in another process is unreachable: the node has stopped, or the network is down. Synod keeps retrying.
+ *
+ * Connecting to a cluster rejects with this error if no node responds in time. For a node that is lost later, the error
+ * goes to `onNodeEnded` instead of `onWarning`.
+ */
 export class NotReachedError extends SynodError {
   constructor(what: string, remedy = 'the connection will be retried', cause?: Error) {
     const reason = cause === undefined ? '' : ` (${cause.message})`;

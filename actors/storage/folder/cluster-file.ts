@@ -70,6 +70,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
       path,
       `its format is ${JSON.stringify(formatVersion)}, which this release cannot read`,
       'open it with the release of Synod that has written it, or a later one',
+      'another release of Synod',
     );
   }
   const completed = {

@@ -58,7 +58,10 @@ export class StateUnknownError extends SynodError {
   }
 }
 
-/** A warning that an event from outside the system was rejected, and that no caller or callback has learned of it. */
+/**
+ * A warning that an event from outside the system was rejected, and that no caller or callback has learned of it. The event
+ * was not stored. Synod warns once for each machine and cause.
+ */
 export class EventDroppedError extends SynodError {
   constructor(actor: string, cause: unknown) {
     super(
@@ -69,7 +72,9 @@ export class EventDroppedError extends SynodError {
   }
 }
 
-/** A warning of a lost event, of which neither its sender nor a callback learns. */
+/**
+ * A warning of a lost event, of which neither its sender nor a callback learns. Synod warns once for each machine and reason.
+ */
 export class DeadLetterError extends SynodError {
   constructor(actor: string, reason: string) {
     super(

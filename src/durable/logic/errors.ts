@@ -305,7 +305,10 @@ export class RepetitionEndedError extends SynodError {
   }
 }
 
-/** Warns that dead letters and failures were discarded before any connected system received them. */
+/**
+ * Warns that dead letters and failures were discarded before any connected system received them. Up to 1,000,000 of them,
+ * or 256 MiB, can wait in a shard.
+ */
 export class NoticesDroppedError extends SynodError {
   constructor() {
     super(
