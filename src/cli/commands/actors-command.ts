@@ -37,6 +37,19 @@ interface CheckArguments extends PostgresArguments {
 /** Shorter than the default of a system, because a check has no promises to wait for, and a person waits for it. */
 const HUNG_MS = 5000;
 
+const CHECK_HELP = `
+The check runs migrations, codecs, guards, assign, input and attributes
+functions, and the bodies of durable functions. It runs no other actions,
+promises or steps. --data needs room for a copy in TMPDIR. --postgres blocks
+nothing, and works with a read-only role or a standby.
+
+The exit status is 1 if an actor would be stranded, 2 if the check could not
+run, and 3 if some actors are undecided. Warnings, and actors that have already
+failed, do not affect it.
+
+--json prints the counts actors, unchanged, changed, undecided, stranded and
+failed, and the groups causes, changes and previous.`;
+
 /** `synod actors`: commands for the actors of a running system or of a data folder. */
 export function actorsCommand(
   setExitStatus: (status: number) => void,
@@ -66,6 +79,7 @@ export function actorsCommand(
       HUNG_MS,
     )
     .option('--json', 'print the result as one JSON line', false)
+    .addHelpText('after', CHECK_HELP)
     .showHelpAfterError('(run synod actors check --help for usage)')
     .action(async (options: CheckArguments) =>
       setExitStatus(await check(options, terminal).catch(asUsageError)),

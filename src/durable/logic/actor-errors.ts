@@ -30,7 +30,11 @@ export class ActorEndedError extends SynodError {
   }
 }
 
-/** How far a step had come when its function was cancelled. It is `unknown` after a crash or a timeout. */
+/**
+ * How far a step had come when its function was cancelled. It is `unknown` if the code may have run before a crash, a
+ * restart, a pause or a move, if an attempt has timed out, if the callee continues to run, or if the result cannot be
+ * stored. On PostgreSQL, a step that keeps running in its old process during a move reports its real outcome.
+ */
 export type StepOutcome = 'notStarted' | 'failed' | 'succeeded' | 'unknown';
 
 /**

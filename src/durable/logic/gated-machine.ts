@@ -40,6 +40,8 @@ export interface EventGate {
  * invocation runs again after a crash, a failover or a supervised restart, and differs between any two
  * invocations. Pass it to external services so that they can deduplicate repeated requests.
  *
+ * If an actor is deleted, a new actor with the same id gets other keys.
+ *
  * Under XState's own `createActor`, the key is random, and lasts as long as the invocation is in memory.
  *
  * @param self The `self` argument of the invoked logic.

@@ -22,6 +22,10 @@ interface Closing {
    * time that is left, and then starts the next. For example, with 500 ms left, a function that hangs delays
    * the next one by 250 ms.
    *
+   * A function that throws or does not finish in time causes the warning `SYNOD_CLOSE_FAILED`, and the others still run.
+   * The functions do not run on a thread that crashes or is replaced, or that is stopped because the system has failed to
+   * start.
+   *
    * @example
    * export function provide(config: { databaseUrl: string }, { onClose }: ProvideContext) {
    *   const pool = new Pool({ connectionString: config.databaseUrl });
@@ -88,9 +92,25 @@ export type Provided<Machines> = {
  * on the calling thread.
  *
  * A child that is a copy from XState's `machine.provide` gets these implementations too, except for those that the
- * copy has replaced itself.
+ * copy has replaced itself. A copy that the module exports gets only what `provide` returns under its own name.
  *
- * @param config A copy of the `config` option of `createActorSystem`.
+ * If `provide` throws or returns an unknown name, `createActorSystem` rejects with `SYNOD_PROVIDE_FAILED`. If it exceeds
+ * `loadingMsMax`, the code is `SYNOD_START_FAILED`. On a thread that replaces a crashed one, both are warnings, and the
+ * actors wait while Synod tries again within 5 s.
+ *
+ * An uncaught error in a resource that `provide` has opened is only the warning `SYNOD_UNCAUGHT`. If the module exports
+ * `provide`, so is an error in the callback of any socket, because a pool may share that socket among actors. An uncaught
+ * error in a timer fails the actor whose code has started it. To exempt a library's timers, wrap its function with
+ * `AsyncResource.bind` in `provide`.
+ *
+ * In messages from `provide`, its resources and its `onClose` functions, Synod redacts each `config` value of four or
+ * more characters. In the errors of actors, it redacts those of twelve or more, except in `name` and `code`. `catch` and
+ * `onError` receive the redacted copy, whereas `retryIf` and `backOffMs` receive the original.
+ *
+ * A provided guard exists only on the executors, so `snapshot.can(event)` throws `SYNOD_GUARD_UNAVAILABLE` if it needs
+ * one. The snapshot of a paused or failed actor reflects the guards that were provided when it last ran.
+ *
+ * @param config A copy of the `config` option of `createActorSystem`. Each process that runs actors passes its own.
  *
  * @example
  * export const provide: Provide<{ invoice: typeof invoice }, { databaseUrl: string }> = (config, { onClose }) => {

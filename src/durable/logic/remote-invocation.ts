@@ -87,9 +87,17 @@ const unsubscribes = new WeakMap<AnyActorRef, () => void>();
  * - `SYNOD_ACTOR_ENDED`: the receiver reached a final state or was stopped before it replied.
  * - `SYNOD_ACTOR_FAILED`: the request made the receiver throw, or the receiver failed permanently.
  * - `SYNOD_UNHANDLED_REQUEST`: the receiver has no transition for the event in its current state.
+ * - `SYNOD_BAD_OPTION`: the input is invalid. `input.to` must be a top-level actor, not a child.
+ * - `SYNOD_DATA_LOSS` or `SYNOD_RECORD_TOO_LARGE`: the event cannot be stored, or exceeds 15 MiB.
  *
  * If the receiver accepts the request and then cannot store a value, such as its reply, the waiting actor fails, and
- * `onError` does not run.
+ * `onError` does not run. A request that arrives after that failure rejects with `SYNOD_ACTOR_FAILED`.
+ *
+ * The request is sent after the other actions of the macrostep. If the receiver forwards it, the codes above still
+ * describe only `input.to`.
+ *
+ * Under plain `createActor`, `input.to` can be any XState actor, as it can for `fromOutput` and `watch`. The invocation
+ * then keeps waiting if the receiver has no transition for the event.
  *
  * @typeParam Target The receiver's machine or a union of its events, which declare their replies with `Reply`.
  * @typeParam Type The type of `input.event`. Defaults to all events that declare a reply.

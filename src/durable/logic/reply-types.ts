@@ -4,6 +4,9 @@ import type { EventObject } from 'xstate';
 /**
  * Declares the reply to an event. `request` and `fromRequest` then infer the reply, and `reply` checks it.
  *
+ * The type is not checked at run time. With `Reply<void>`, call `reply(event)` without a value. For a union of events,
+ * `reply` accepts the reply of any of them, so narrow the event with XState's `assertEvent`.
+ *
  * @example
  * const cart = setup({
  *   types: { events: {} as ({ type: 'getTotal' } & Reply<number>) | { type: 'add'; cents: number } },

@@ -59,6 +59,12 @@ export function checkNotStopEvent(event: unknown): void {
  * The reply is stored together with the transition, and is not sent if the transition throws. If the event declares its
  * reply with `Reply`, the value must have that type.
  *
+ * The receiver can forward the event to a child or to a third actor, which then replies.
+ *
+ * A reply that cannot be stored fails this actor, unless it comes from asynchronous code, is too large, or has a getter
+ * or codec that throws. Such a reply is lost: a call from the application rejects, and a requesting actor fails without
+ * running `catch` or `onError`. `retry({ skip: true })` lets that actor continue without the reply.
+ *
  * @example
  * export const account = createMachine({
  *   context: { balance: 0 },

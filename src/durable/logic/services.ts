@@ -65,13 +65,25 @@ type Async<Value> = Value extends (...values: never) => infer Result
  * The `services` of a system as its machines see them: every method is async, and properties that hold data are absent.
  * A generic method keeps its type parameters only if it is already async.
  *
+ * A method keeps its `this`, and may be nested. Calls are sent in order, in the next microtask, whether or not they are
+ * awaited. Inside the method, the step's trace continues, and `currentActor()` returns the calling actor. A signal in an
+ * argument also aborts if the calling thread is replaced or the system has closed.
+ *
+ * An error that is thrown or passed as an argument keeps its name, message, code, cause, stack and plain properties, and
+ * loses those that hold class instances. A result that cannot be copied fails the actor, and the call never settles.
+ * Outside a step or an invoked promise, the call rejects instead.
+ *
+ * Actors begin to call services once `createActorSystem` has resolved, or has called `onOpen`. If a method fails because
+ * it calls a system that is closing, the step uses up no attempt, and runs again at the next start.
+ *
  * Reading a data property of a service throws if the service had that property when the system started. Synod treats a
  * getter, or a property that was added later, as a method, so reading one returns a function instead of the value.
  *
  * Reading a member of a call's promise, other than `then`, `catch` or `finally`, withdraws the call if it has not been
  * sent yet. Synod makes an exception for the members that loggers and promise helpers read to classify a value. These
  * members are `undefined`. They include most symbols, names that start with `_`, and names such as `toJSON`, `inspect`,
- * `status`, `cancel`, `pipe` and `schedule`.
+ * `status`, `cancel`, `pipe` and `schedule`. For a library that reads other members, pass `result.then()`, which is an
+ * ordinary promise. A refused call fails its step even if nothing awaits the call.
  *
  * @example
  * type Services = AsyncServices<{ prices: { of(item: string): number } }>;

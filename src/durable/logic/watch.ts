@@ -16,6 +16,8 @@ import { type RemoteActor, referenceTo } from './remote-actor.ts';
  * - If `other` fails permanently or does not exist, `self` receives `xstate.error.actor.MACHINE/ID` with the
  *   `error`. As with a child, the watcher fails too unless it has a transition for that event.
  *
+ * Both events have the property `actor`, which refers to `other`.
+ *
  * Under plain `createActor`, `watch` does nothing unless `other` runs in the same thread (see `actorOf`).
  *
  * @example

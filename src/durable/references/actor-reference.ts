@@ -139,6 +139,17 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * After the promise resolves, the event is either processed exactly once or reported as a dead letter. An
    * event that makes the machine throw does not reject `send`; use {@link ask} to receive that error.
    *
+   * If a durable function may have no room for the event, `send` resolves only when the function has processed it. The
+   * event `xstate.stop` is rejected: use {@link delete} or a final state.
+   *
+   * An `idempotencyKey` stays used even if the actor finishes, or is deleted and started again. It is free again if its
+   * event becomes a dead letter, unless a failed actor keeps the event, a statechart has forwarded it, or it is an
+   * instance with a codec that has waited in a function. Values with a codec are compared in their encoded form, so
+   * `encode` must be deterministic, and must not change between the calls.
+   *
+   * Each key takes about 200 bytes, plus the actor's id and the reply. A system without storage keeps up to 1 GiB of keys
+   * on each thread, and then rejects new ones with `SYNOD_OVERLOADED`.
+   *
    * @throws InvalidDataError if the machine's `schemas` reject the event.
    * @throws NoSuchActorError if the actor does not exist.
    * @throws ActorEndedError if the actor has reached a final state or was deleted.
@@ -176,6 +187,10 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Sends an event and resolves with the actor's snapshot immediately after it has processed that event.
    * Rejects for the same reasons as {@link send}.
    *
+   * While a shard has 32 MiB of replies still to send to this system, an `ask`, `request` or `getSnapshot` waits in the
+   * mailbox, and delays the events behind it. A pending reply counts as large as its actor. The wait ends if this system
+   * is silent for 5 s.
+   *
    * @throws ActorFailedError if the event makes the machine throw. The transition is rolled back, and only
    * {@link retry} processes the event again.
    *
@@ -194,6 +209,9 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * transition or in a later one. Rejects with the error that it passes to `replyWithError`, and for the same
    * reasons as {@link ask}. Unlike `ask`, it does not transfer the snapshot. The result has the type that the
    * event declares with `Reply`.
+   *
+   * The call keeps waiting through crashes and failovers. A reply that arrives after the timeout is dropped, unless the
+   * call has an `idempotencyKey`. Repeating the call then returns that reply.
    *
    * @typeParam _Skip Makes a call with one type argument, such as `request<any>`, select the next overload.
    * @throws UnhandledRequestError if the machine has no transition for the event in its current state.
@@ -279,6 +297,9 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * The subscription survives crashes and failovers, but may miss snapshots then, or when it falls too far
    * behind. In that case `resync` is called, followed by `next` with the current snapshot.
    *
+   * A system falls too far behind at 10,000 updates or 32 MiB from one shard, or when it is unreachable for 60 s. A large
+   * snapshot arrives as a patch, but is decoded whole after each change.
+   *
    * @example
    * const subscription = order.subscribe((snapshot) => console.log(snapshot.value));
    * // Later:
@@ -312,6 +333,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    *
    * If events may have been missed, for example during a failover, `options.resync` is called. Use {@link events} to
    * miss none, and to receive the events of children too.
+   *
+   * If the actor does not exist, the subscription waits until it is started.
    *
    * @example
    * const subscription = order.on('shipped', (event) => console.log(event.trackingId), {
@@ -413,6 +436,13 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Resolves when the actor has processed the event, or has stored it if the actor is paused. Use {@link output} to wait for
    * the cleanup. Cancelling an actor again, or after its end, has no effect.
    *
+   * The cancellation waits in the mailbox behind earlier events, and neither `schemas` nor `mailboxMax` can reject it.
+   * Meanwhile, a function starts only work with `cancellable: false`. If the earlier events make it return, it finishes
+   * normally. A paused, stranded or failed function cannot process a cancellation yet, but Synod cancels its callees.
+   *
+   * Once a statechart has handled one cancellation, further calls succeed even without a transition. A statechart that
+   * throws on the event receives it again after a restart or a retry, unless the retry skips it.
+   *
    * @throws UnhandledRequestError if the actor is a statechart that has no transition for the event.
    * @throws NoSuchActorError if the actor does not exist, unless `transaction` is set.
    * @throws ActorFailedError if the actor has failed permanently.
@@ -449,6 +479,9 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Deletes the actor like {@link delete}, if it exists, and erases its dead letters, failures and stored replies. Its
    * idempotency keys keep only their hashes, so a repeated `send` still has no effect. Resolves when no record holds the
    * actor's data, or with `transaction` when the operation is written. It is always safe to repeat.
+   *
+   * A repeated `request` rejects with `SYNOD_ACTOR_ENDED`. An erased dead letter that has not reached `onDeadLetter` is
+   * never reported. An erasure reads all idempotency keys of the actor's shard, so raise `timeoutMs` if there are many.
    *
    * @throws TimeoutError if there is no response within `timeoutMs`. An erasure that has begun still completes.
    *
@@ -492,8 +525,23 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Resumes a failed actor from its last good snapshot, and processes the event that has failed again. With
    * `skip`, drops that event instead. The actor then continues with its mailbox. Resolves when it is running again.
    *
+   * A statechart that failed on a result receives the stored result again. A rejected promise runs again with the same
+   * idempotency key, and `withRetry` repeats its last attempt. After the failure of another actor, the statechart waits
+   * for that actor again, and repeats only a request that was not processed. An error from `replyWithError` arrives
+   * again, so deploy an `onError` first. An actor that failed in its initialization starts from its stored input.
+   *
+   * In a function, steps that were running at the failure run again, and failed steps get all their attempts again. If
+   * the failure of a step has aborted other operations, such as a `sleep` that raced against it, these start again too.
+   *
+   * Supervision does not restart an actor that fails in a retry. The failure has ended all subscriptions, so subscribe
+   * again.
+   *
+   * If the actor has failed because one that it waits for could not store a value, the retry rejects until that output or
+   * reply has arrived, unless it has `skip`. A bulk retry may therefore need a second call.
+   *
    * @throws ActorFailedError if the event fails again. The actor can then be retried again.
-   * @throws CannotRetryError if the actor has not failed, or has no snapshot from which to continue.
+   * @throws CannotRetryError if the actor has not failed, has no snapshot from which to continue, or is waiting for a
+   * supervised restart that is more than 5 s away.
    * @throws NoSuchActorError if the actor does not exist.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be resumed.
    *
@@ -513,6 +561,13 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    *
    * `pause` does not wait for earlier events if the actor is stranded, or if supervision has yet to restart the actor
    * after a failure.
+   *
+   * A running attempt can still time out, and an uncaught error still fails the actor. A permanent failure ends the
+   * pause. Once no promise is running, callbacks and observables stop until the resume, unless the system is in memory or
+   * the actor holds values that cannot be stored. An attempt that waits in a queue keeps its place.
+   *
+   * Migrations and supervised restarts wait for the resume. Synod reads all waiting events whenever the actor's shard
+   * starts, so lower `mailboxMax` if your events are large.
    *
    * @throws NoSuchActorError if the actor does not exist.
    * @throws ActorEndedError if the actor has reached a final state.

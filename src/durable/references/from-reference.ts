@@ -21,6 +21,9 @@ const COMPLETED = 'synod.completed';
  * is deleted or its system closes, the local actor is done, without output. Stopping the local actor only
  * unsubscribes it.
  *
+ * The events cannot contain a reference to an XState actor that runs outside Synod. An event that the `schemas` reject is
+ * passed to `onDeadLetter`, or causes the warning `SYNOD_EVENT_DROPPED`. That dead letter is not stored.
+ *
  * @example
  * const actor = createActor(fromReference(order)).start();
  * actor.send({ type: 'pay', card: '4242' });

@@ -22,6 +22,25 @@ import { type SchemaTable, schemasOf } from './schemas.ts';
  * If the migration throws or does not synchronously return a snapshot, calls to that actor reject with
  * `SYNOD_ACTOR_UNREADABLE`. The stored data is left unchanged, so a corrected migration can be deployed.
  *
+ * A failed actor that the code cannot load causes no warning, but `system.list({ isStranded: true })` finds it, and its
+ * retry rejects.
+ *
+ * An actor whose `value` is migrated keeps its entry time, delays and invocations, and runs no entry actions.
+ * `historyValue` maps the id of each history state to the states that it remembers, as in
+ * `{ 'order.active.last': [{ id: 'order.active.paid' }] }`. A deep history lists the innermost states. For a durable
+ * function, edit `context.steps` to rename or drop a stored step.
+ *
+ * A parent migrates before its children. A child's own migration is skipped if the parent's has set the child's
+ * `version`. It still runs if the parent's sets none, and leaves the child in a state that its new machine lacks.
+ *
+ * Older code never migrates a snapshot of a newer version. The actor is stranded if that version, or any in between, had
+ * a migration. Versions with more than four digits in a row, or without numbers, are ordered by when they first ran.
+ * Synod records that only for exported machines, so do not remove a child's export and change such a version in one
+ * deploy.
+ *
+ * List a migration under every export name of its machine, including copies from `machine.provide`, and under no other
+ * name. Otherwise, the start fails with `SYNOD_BAD_OPTION`.
+ *
  * @param snapshot The stored snapshot, in the format of XState's `getPersistedSnapshot`.
  * @param version The `version` of the machine that saved the snapshot.
  * @returns The converted snapshot, in the same format.

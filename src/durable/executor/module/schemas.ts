@@ -29,7 +29,8 @@ export interface MachineSchemas<Input = unknown, Event extends EventObject = Eve
    *
    * A schema may omit the property `type`, or require it. Synod first passes the whole event to the schema.
    * If the schema rejects the event, Synod tries again without `type`. A schema with a fallback value never
-   * rejects an event, so it always receives `type`.
+   * rejects an event, so it always receives `type`. If such a schema forbids unknown keys, include `type` in it, or
+   * else it replaces every event with the fallback. The schema must return a plain object.
    */
   readonly events?: { readonly [Each in Event as Each['type']]?: StandardSchema<Omit<Each, 'type'>> };
 }
@@ -41,6 +42,18 @@ export type SchemasOf<Machine extends AnyStateMachine> = MachineSchemas<
 
 /**
  * The type of the `schemas` export of a machines module. The output of each schema must fit the machine.
+ *
+ * Schemas do not change the types of calls. They do not apply to events from other actors, events for children, or events
+ * that were accepted before the schema was deployed. A schema that is async or throws rejects the call with
+ * `SYNOD_BAD_SCHEMAS`, and a malformed export stops the start with `SYNOD_BAD_OPTION`.
+ *
+ * The calling process checks a value, also with the option `transaction`. If one input of an `enqueue` is invalid, none
+ * of its jobs starts. Values from SQL, and from the command line without `--url`, are checked by the process that runs
+ * the actor:
+ *
+ * - A rejected event of `synod actors send`, or an undelivered one from SQL in a restored backup, becomes a dead letter,
+ *   and its idempotency key stays used. The command fails with `SYNOD_INVALID_DATA`, unless the actor is paused.
+ * - A rejected input of an undelivered `start` from SQL in a restored backup fails the new actor.
  *
  * On PostgreSQL, a deploy moves actors to the processes with the latest code. Adding or removing a schema counts as
  * a change of the code. Editing only the rules of a schema does not, so such an edit alone moves no actors.

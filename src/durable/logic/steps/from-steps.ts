@@ -45,6 +45,13 @@ type Accepted<Event> = unknown extends Event
  * After a restart or an eviction, the function runs again from its start, and its completed steps resolve with their stored
  * results. All side effects, and all that depends on the time or on chance, must therefore be inside a `step`.
  *
+ * Awaiting a promise that is not Synod's, such as a timer, outside a step fails the actor with `SYNOD_BAD_STEP`. While a
+ * step or a wait is pending, Synod notices such a promise only when it settles. If the function ends first, the steps
+ * after the promise never run. An eviction runs no `catch` or `finally` block.
+ *
+ * If a step fails the run, the actor's `failedEvent` and its dead letter name that step, as in
+ * `{ type: 'step ship', step: 'ship' }`.
+ *
  * @throws BadOptionError if an argument is invalid.
  *
  * @example

@@ -10,11 +10,28 @@ import type { RetryOptions } from '../retry/policy.ts';
 
 /** The options of every step, wait and message. */
 export interface NameOptions {
-  /** Distinguishes the steps of one name that run concurrently, such as one for each item of a list. */
+  /**
+   * Distinguishes the steps of one name that run concurrently, such as one for each item of a list.
+   *
+   * Steps that share a name and an id differ only in their order. After a deploy, Synod strands a run if the code of such
+   * a stored step now belongs to another one, or if both its code and the number of calls with that name have changed.
+   * Synod counts only the names that the function's own text has as string literals, so pass a helper a name or an id.
+   */
   readonly id?: string | number | undefined;
   /**
    * Declares that a deploy has inserted this call, and that runs which are already past it make it too. In a loop, they make
    * it for every past round. The function may end on its result. To let those runs skip the call, use `patched`.
+   *
+   * A cancelled run makes the call before it cleans up, unless it has only called `sleep` or `receive` below it. The run
+   * is stranded instead if the call is a `receive` without a timeout, or if its cleanup began before the deploy and the
+   * call lacks `cancellable: false`.
+   *
+   * A run that is past the call makes it when Synod next loads the run. While the call is pending, the run starts no new
+   * step that lacks `added`. An added wait in the winning branch of a decided `Promise.race` can let another branch win.
+   *
+   * The call starts before Synod knows whether the rest of the code fits the run, so remove the option once the older
+   * runs have ended. Otherwise, if a later deploy removes a `sleep` above the call, a sleeping run makes the call early
+   * instead of being stranded.
    */
   readonly added?: boolean | undefined;
 }
@@ -27,7 +44,12 @@ export interface WaitingOptions extends NameOptions {
 
 /** The option of every method except `receive` and `patched`. */
 export interface CancellableOptions {
-  /** With `false`, the step runs to its end although the function is cancelled. Defaults to `true`. */
+  /**
+   * With `false`, the step runs to its end although the function is cancelled. Defaults to `true`.
+   *
+   * A `call` is protected only from the cancellation of its caller. `system.cancel(filter)` still cancels a callee that
+   * matches.
+   */
   readonly cancellable?: boolean | undefined;
 }
 
@@ -57,6 +79,9 @@ export interface ReceiveOptions<Type extends string, Event> extends WaitingOptio
   /**
    * Resolves with undefined if no event has arrived after this many milliseconds. By default, there is no
    * timeout.
+   *
+   * If a deploy changes the number, a `receive` that is already waiting keeps its due time. A deploy that adds or removes
+   * the timeout applies to that `receive` too.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -101,11 +126,16 @@ export interface Steps<
 > {
   /** The input with which the actor was started or invoked. */
   readonly input: Input;
-  /** The `services` that `provide` has supplied for this function, or else those of the system. Call them only inside a `step`. */
+  /**
+   * The `services` that `provide` has supplied for this function, or else those of the system. Call them only inside a
+   * `step`.
+   *
+   * The value is `undefined` if neither supplies any.
+   */
   readonly services: Services;
   /**
    * Publishes a copy of a value as `snapshot.context.state`. It is stored with the function's next step, wait or end.
-   * A call that is replayed has no effect.
+   * A call that is replayed has no effect. A retry withdraws any state that the function has set after its failure.
    * @throws BadStepError if it is called inside a step.
    *
    * @example
@@ -127,6 +157,9 @@ export interface Steps<
    * Returns `false` while stored steps lie ahead, which means that the run has passed this point under older code, and
    * otherwise `true`. A run keeps its first answer for each `name` and `id`, so a loop that should switch to new code
    * needs an `id` for each round. Answers are stored, and are not steps. Deleting the call strands the runs that have received `false`.
+   *
+   * A rollback to exactly the earlier source text and `version` does not count as a deletion. The runs keep their answers
+   * for the next deploy of the call.
    *
    * @example
    * export const fulfil = fromSteps(async ({ step, patched }: Steps) => {
@@ -151,6 +184,14 @@ export interface Steps<
    * the space that is left. If there is no room to store even a short error for a step, the step does not start,
    * and the actor fails.
    *
+   * The run fails with `SYNOD_BAD_STEP` if the function returns before a step has started, even if a helper awaits that
+   * step, as in a `forEach`. It also fails if an unfinished or failed step has no handler. `Promise.all` and a helper's
+   * `await` count as handlers. If the loser of a race could call a step just before the return, abort its steps with a
+   * `signal`. No `onError` or `catch` of another actor sees these failures.
+   *
+   * To continue such a run, deploy code that keeps the promise in a variable and awaits it just before the return, and
+   * retry the run. If the step has failed and another has started since, catch the error, and do the work in a new step.
+   *
    * @example
    * export const checkout = fromSteps(async ({ input, step }: Steps<{ cents: number }>) => {
    *   const receipt = await step(
@@ -170,6 +211,8 @@ export interface Steps<
    * Waits for a number of milliseconds, until a date, or until the next occurrence of a `cron` schedule. The due
    * time survives restarts, and the actor can be evicted while it waits.
    *
+   * Unlike the delay of a statechart, the wait can exceed 24 days under plain `createActor` too.
+   *
    * @example
    * export const reminder = fromSteps(async ({ sleep }) => {
    *   await sleep('one hour', 3_600_000);
@@ -185,6 +228,17 @@ export interface Steps<
    * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
    * call. A `receive` that has lost a `Promise.race` leaves later events to other calls until the function awaits it again.
    * If the `receive` or the winner is wrapped in an async helper, abort the loser with its `signal`.
+   *
+   * A loser with a `timeoutMs` does not time out while a matching event that has arrived in time is unreceived. If a loop
+   * calls a pending `receive` again and an event matches both calls, the run fails with `SYNOD_BAD_STEP`, and a retry
+   * delivers the event again.
+   *
+   * If the function throws right after it has received an event, that event is the actor's `failedEvent`, and
+   * `retry({ skip: true })` drops it.
+   *
+   * A run that has no room for unreceived events still accepts one that a `receive` is waiting for. If the sender of
+   * another event cannot receive a rejection, the run fails with `SYNOD_RECORD_TOO_LARGE`, and keeps the event for a
+   * retry.
    *
    * @example
    * export const approval = fromSteps(async ({ receive }: Steps<void, { type: 'approve' } | { type: 'reject' }>) => {
@@ -213,6 +267,8 @@ export interface Steps<
   /**
    * Sends an event to an actor exactly once. Resolves when the event is stored, without waiting for the receiver.
    * An event that is not processed becomes a dead letter.
+   *
+   * The event is copied at the time of the call, so later changes to the object do not affect it.
    *
    * @example
    * export const closure = fromSteps(async ({ input, actorOf, send }: Steps<{ accountId: string }>) => {
@@ -243,9 +299,22 @@ export interface Steps<
    * Starts an actor unless its id exists, and resolves with its output. Rejects like `output`. An actor that the call has
    * created is cancelled when the function is cancelled, returns or is deleted, or when `signal` aborts.
    *
+   * Aborting `signal` cancels the callee without waiting for its cleanup. If anyone else cancels the callee, the call
+   * rejects with `SYNOD_CANCELLED`. If the function fails, the callee continues, so that a retry can use its result. It
+   * becomes independent if an invoking statechart handles that failure in `onError`.
+   *
+   * A callee that has failed is cancelled, without being awaited, when the function is cancelled or deleted. It becomes
+   * independent when the function returns.
+   *
    * A statechart that has failed cannot process a cancellation. If such a statechart has invoked this function, Synod
    * cancels the callee immediately only if the statechart had a transition for `synod.cancel` when the function made
    * the call.
+   *
+   * With more than 32 calls or steps pending, the results that arrive together are saved together. A result can then take
+   * up to a second longer to be stored, and subscribers get one snapshot for each save.
+   *
+   * If the output of a `call` or the reply to a `request` does not fit into the run, a retry does not repeat the work.
+   * Continue with `retry({ skip: true })`.
    *
    * @example
    * export const billAll = fromSteps(async ({ input, call }: Steps<number[]>) => {
@@ -454,6 +523,7 @@ export interface FromStepsOptions {
   /**
    * Results of `fromSteps` with other versions, one of which may have none. The runs of such a version keep its code, and
    * are not migrated. They share this function's `provide` and limits. The `previous` of an entry is ignored.
+   * `synod actors check` counts the runs that still need each entry.
    */
   readonly previous?: readonly AnyStateMachine[] | undefined;
 }
