@@ -61,7 +61,12 @@ interface EmittedSettings {
  * once `doneMs` or `failedMs` has passed, a start with that id replaces the old actor.
  */
 export interface RetentionSettings {
-  /** Removes an actor this long after it has reached a final state. */
+  /**
+   * Removes an actor this long after it has reached a final state.
+   *
+   * The removal can be 500 ms late, or more under overload. A callee that has finished after a retry stays until each caller
+   * that saw its failure has stored the result, has finished, or was deleted.
+   */
   readonly doneMs: number;
   /** Removes an actor this long after it has failed permanently. */
   readonly failedMs: number;

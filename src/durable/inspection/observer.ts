@@ -21,7 +21,17 @@ export interface InspectionObserver {
   next?: ((event: any) => void) | undefined;
 }
 
-/** The observers that XState's `createActor` accepts as `inspect`. */
+/**
+ * The observers that XState's `createActor` accepts as `inspect`.
+ *
+ * Events arrive in order for each actor. Their `actorRef` has only `id`, `sessionId`, `src`, `logic.config` and
+ * `getSnapshot()`, and a stored actor keeps its `sessionId` across restarts. An event from another actor of the system has
+ * no `sourceRef`. A failed actor becomes `active` again if it is restarted or retried.
+ *
+ * Values are truncated at about 256 KiB. A cycle becomes `'[Circular]'`, a `RegExp` becomes a string, and binary data
+ * becomes its size. Actors never wait for the observer: beyond 32 MiB of waiting events, Synod drops events and warns with
+ * `SYNOD_INSPECTION_DROPPED`. An error in the observer becomes a process warning.
+ */
 export type Inspect = InspectionObserver | NonNullable<InspectionObserver['next']>;
 
 const WITH_NEXT = having('an observer', 'next');

@@ -33,7 +33,14 @@ const EARLY_MS_MAX = 5;
  * and Synod warns with `SYNOD_CRON_CHANGED`. Synod warns at the deploy if the function's text or `version` has changed,
  * and otherwise when the run wakes.
  *
- * @param expression Minute, hour, day, month and weekday, optionally preceded by the second.
+ * A statechart's delay instead ends at the first occurrence of the new expression after the deploy. If the delay is overdue,
+ * and the new expression matches its due time too, it fires immediately.
+ *
+ * To read the expression from the context, write `(args) => cron(args.context.expression)(args)`. An invalid expression then
+ * fails the actor, so check it with `cron(expression)` before you store it.
+ *
+ * @param expression Minute, hour, day, month and weekday, optionally preceded by the second. It can have up to 1,000
+ * characters, and `?` means the same as `*`.
  * @throws BadOptionError if the expression or the time zone is invalid or means something else in another scheduler, or if
  * the expression has no occurrence.
  *

@@ -62,6 +62,9 @@ export interface CurrentActor {
  * Returns the actor whose action, promise, step or function is running, also inside a service that it has called.
  * Returns undefined in any other code. Each call returns a new object.
  *
+ * It also works in `onAttemptFailed`, and in timers and callbacks that such code has started. Under plain XState, it returns
+ * undefined.
+ *
  * @example
  * export function log(message: string): void {
  *   const actor = currentActor();

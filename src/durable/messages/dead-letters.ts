@@ -13,8 +13,9 @@ import { operationFormat } from './operations.ts';
  * - `failed`: the actor had failed permanently, and either the sender received that error or the actor was deleted.
  * - `stopped`: the actor was stopped.
  * - `threw`: the event made the machine throw.
- * - `full`: the actor's mailbox was full.
- * - `rejected`: the event could not be sent.
+ * - `full`: the actor had no room for a `sendTo` from outside Synod, or a function had no room for a request. A full mailbox
+ *   still accepts events from Synod's actors.
+ * - `rejected`: the event was invalid, and no caller could receive the error, as with `sendTo` or SQL.
  * - `conflict`: its idempotency key belonged to a different event.
  */
 export type DeadLetterReason = (typeof DEAD_LETTER_REASONS)[number];

@@ -8,6 +8,9 @@ import { compareKeys } from '../../../actors/storage/cache/key-order.ts';
  *
  * After a crash, Synod may not know whether an attempt has started. It then counts the attempt as if it had
  * started at the time of the recovery.
+ *
+ * If a deploy changes a rate, only the starts that still counted against the old rate count against the new one. If it adds
+ * a rate, no earlier start counts.
  */
 export interface Rate {
   /** The maximum number of attempts that start in one period, including retries. */
@@ -16,7 +19,14 @@ export interface Rate {
   readonly perMs: number;
 }
 
-/** The limits of a queue. A limit that is omitted does not apply. */
+/**
+ * The limits of a queue. A limit that is omitted does not apply.
+ *
+ * If `concurrencyMax` or `total.concurrencyMax` is 1, the jobs of a key start in their exact order, so a job that waits for
+ * `perProcess` holds up its key. Otherwise, a later job can overtake one that is still starting, or whose process is full.
+ *
+ * If a thread or node fails, the permits of its jobs stay in use until it restarts or its actors move.
+ */
 export interface QueueLimits {
   /** The most attempts of each `key` that run at the same time. The attempts without a key count as one key. */
   readonly concurrencyMax?: number | undefined;
@@ -27,6 +37,8 @@ export interface QueueLimits {
   /**
    * Limits all keys together in each process, so that another worker adds capacity. A running attempt counts
    * in the process that runs its code, even after its shard has moved to another process.
+   *
+   * All threads of a data folder share this limit. In a replicated system, it applies to each node.
    */
   readonly perProcess?: Pick<QueueLimits, 'concurrencyMax'> | undefined;
 }

@@ -20,6 +20,8 @@ export interface ListenMetricsOptions {
    * The address on which to serve `/health` and Prometheus `/metrics`: `host:port`, or a bare port on the loopback
    * interface. With port 0, `metricsAddress` has the port that was chosen. Disabled by default. The endpoints have no
    * authentication.
+   *
+   * Under `node:cluster`, each worker needs its own port.
    */
   readonly listenMetrics?: string | number;
 }

@@ -66,7 +66,11 @@ export interface ActorFilter<
   readonly enteredBefore?: Date | number;
   /** Selects the actors whose id starts with this string. */
   readonly idPrefix?: string;
-  /** Selects the actors whose attributes equal these values, or are arrays that contain them. Needs `machine`. */
+  /**
+   * Selects the actors whose attributes equal these values, or are arrays that contain them. Needs `machine`.
+   *
+   * A filter can test up to 16 attributes.
+   */
   readonly attributes?: Attributes;
   /** Selects the actors that the deployed code cannot load. */
   readonly isStranded?: true;
@@ -103,7 +107,10 @@ export type RecordedEvent = EventObject & { readonly [property: string]: unknown
 export interface HistoryEntry {
   /** When the actor processed the event, in milliseconds since the Unix epoch. */
   readonly at: number;
-  /** Has only its `type`, unless the system keeps payloads. */
+  /**
+   * Has only its `type`, unless the system keeps payloads and the event has at most 64 KiB. The event `synod.load` records
+   * that loading has changed the actor, as a migration does.
+   */
   readonly event: RecordedEvent;
   /** The ids that lead to the child that received the event. Absent if the actor itself received it. */
   readonly child?: readonly string[];
@@ -268,6 +275,14 @@ export interface RetryActorOptions extends WaitOptions {
   /**
    * Drops the event that has failed instead of processing it again. The actor's history records the skip as
    * `synod.skip`.
+   *
+   * After a skipped delay, Synod starts the next timer if the delay is a `cron` delay, if its transition leads back to the
+   * same state through only delays, `always` and `onDone`, or if it is a `raise` that raises itself again outside
+   * `enqueueActions`. If your fix changes the length of the delay, the skip drops only the old timer, and the new one still
+   * fires.
+   *
+   * A failed initialization cannot be skipped. Nor can a `call` whose callee was retried successfully: the caller uses its
+   * output.
    */
   readonly skip?: boolean;
 }
@@ -319,6 +334,10 @@ export interface ResumeCounts {
 /**
  * The methods that find and repair actors. They reflect the calls that were made earlier, unless the actors need
  * more than a second to process those. `timeoutMs` applies to each request to a thread.
+ *
+ * On PostgreSQL, `list` and `count` also wait for enqueued jobs that they would otherwise omit, for up to `timeoutMs`. A
+ * bulk action whose filter has `matches` or `attributes` first waits until the accepted actors have started. If these make
+ * no progress for `timeoutMs`, the action rejects and changes nothing.
  */
 export interface ActorOperations<Name extends string = string, Filter = ActorFilter<Name>> {
   /**
@@ -367,6 +386,10 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
    * A callee is left out and counted as `handled` unless its caller has failed without handling the failure, or the
    * callee has a cancellation to clean up after. `actor.retry()` still retries such a callee.
    *
+   * A callee that fails later is left out too if, while it ran, its caller handled another failure, or started a step and
+   * then threw its own error. An actor that has received the failure while it waited for a reply or an output counts as a
+   * caller, except for the sender of a request that `skip` drops. The retried jobs join their queues in any order.
+   *
    * @example
    * const { retried, failed } = await system.retry({ machine: 'order' });
    */
@@ -374,6 +397,8 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
 
   /**
    * Calls `cancel` on each active actor that matches a filter. If the call is interrupted, it is safe to repeat it.
+   *
+   * Callers are cancelled before their callees.
    *
    * @example
    * const { cancelled } = await system.cancel({ machine: 'order', matches: 'charging' });

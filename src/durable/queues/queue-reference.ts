@@ -33,6 +33,8 @@ export class QueueReference {
    * some take longer, the description of every queue has `isIncomplete: true`, because Synod does not know a
    * job's queue until the job reaches its step.
    *
+   * Every shard must respond, so this call and {@link list} time out while a shard is down.
+   *
    * @example
    * const { waiting, running } = await system.queue('video').describe();
    */
@@ -47,6 +49,9 @@ export class QueueReference {
    * Like {@link describe}, the call first waits for up to 250 ms, so that jobs that were accepted earlier can reach
    * their steps.
    *
+   * A job's place in that order is the time at which Synod accepted the start, the event or the result that led to it, or
+   * the due time of its timer. In a transaction, the time of the call counts, and not that of the commit.
+   *
    * @example
    * for await (const { id, since } of system.queue('video').list({ phase: 'running' })) console.log(id, Date.now() - since);
    */
@@ -56,6 +61,8 @@ export class QueueReference {
 
   /**
    * Resolves once the queue grants no further permit. Jobs that already have one still run, and all others keep their places.
+   *
+   * If a crash interrupts a running job, the job does not run again until {@link resume}.
    *
    * @example
    * await system.queue('video').pause();
@@ -67,6 +74,9 @@ export class QueueReference {
   /**
    * Ends a pause.
    *
+   * When you resume many paused actors or repair many stranded ones, their jobs return to their old places, but a later
+   * job can return and start first. To keep the order, pause the queue until {@link list} shows all of them.
+   *
    * @example
    * await system.queue('video').resume();
    */
@@ -76,6 +86,8 @@ export class QueueReference {
 
   /**
    * Overrides the named limits until {@link reset}, whatever later code declares. A lower limit aborts no running job.
+   *
+   * To lift a limit, pass `concurrencyMax: Infinity`, or a rate with a large `count`.
    *
    * @example
    * await system.queue('video').set({ total: { concurrencyMax: 40 } });
@@ -136,6 +148,8 @@ export interface QueueOperations {
   queue(name: string): QueueReference;
   /**
    * Describes all declared queues, and the inline limits that have jobs, in the order of their names. It loads no actor.
+   *
+   * A queue that a deploy has removed stays listed if it is paused or has overrides. These apply again if the queue returns.
    *
    * @example
    * for (const { name, waiting } of await system.queues()) console.log(name, waiting);

@@ -19,6 +19,9 @@ type ReferenceTo = (key: ActorKey) => ActorReference<AnyStateMachine>;
 /**
  * Starts a run of a machine at each occurrence of a cron expression. Get one from `system.schedule(id)`. All calls but `set` and
  * `delete` reject with `NoSuchActorError` if the schedule does not exist.
+ *
+ * The id can have up to 256 bytes. A schedule is an actor of the built-in machine `synod.schedule`, whose name appears in
+ * the metrics of events. Backups include schedules, but `list`, `count` and bulk actions cover only their runs.
  */
 export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
   readonly id: string;
@@ -38,6 +41,10 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
    * stays. An overdue occurrence still starts with the earlier definition.
    *
    * `testRaces` does not reorder concurrent calls of `set`.
+   *
+   * The call needs a running worker. Of two different definitions, the later one wins. The input can have up to 1 MiB, and
+   * the machine's `schemas` check it in this call, but not at each occurrence. A definition that equals the stored one is
+   * always accepted.
    *
    * @throws BadOptionError or InvalidDataError if the expression, the machine or the input is invalid, or if the
    * expression or the time zone would be misread, such as `0 12 * * ? *` or `BST`.
@@ -83,6 +90,8 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
   /**
    * Starts no further run until {@link resume}. Active runs continue.
    *
+   * A run that was due before the pause may still begin.
+   *
    * @example
    * await system.schedule('weekly').pause();
    */
@@ -105,6 +114,9 @@ export class ScheduleReference<Module = Record<string, AnyStateMachine>> {
    *
    * The run continues the OpenTelemetry trace of the caller. A run that an occurrence starts continues no
    * caller's trace.
+   *
+   * The run's id is the schedule's id, followed by `@manual-` and random characters. The call rejects with
+   * `SYNOD_SCHEDULE_BLOCKED` if the schedule cannot start runs.
    *
    * @example
    * const run = await system.schedule('weekly').runNow();

@@ -55,6 +55,10 @@ export interface ScheduleDescription {
   readonly skipped?: { readonly count: number; readonly lastAt: number; readonly activeRun: ScheduledRun };
   /** Set if `cron` or `timeZone` means something else in another scheduler. Says what to write instead. */
   readonly misreading?: string;
-  /** Set while the schedule cannot start its runs. */
+  /**
+   * Set while the schedule cannot start its runs.
+   *
+   * If a deploy has removed the machine, the run that is due starts once the machine is back, or `set` names another.
+   */
   readonly blocked?: { readonly code: string; readonly message: string };
 }

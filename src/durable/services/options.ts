@@ -17,6 +17,9 @@ export interface ServiceOptions<Services = object> {
   /**
    * Called with each failed attempt of a step or of `withRetry` that has run in this process. While about 10,000 calls
    * are waiting or unfinished, further reports are dropped with a warning. By default, nothing is reported.
+   *
+   * Timeouts are reported too, but a step that stops because it was cancelled is not. `error` is a copy with its stack and
+   * cause, limited to 64 KiB. The waiting reports may use up to 16 MiB.
    */
   readonly onAttemptFailed?: ((actor: ActorName, error: unknown, attempt: FailedAttempt) => void) | undefined;
 }

@@ -40,7 +40,12 @@ const STATUS_MS = 1000;
 /** Longer, because a closing shard first asks its executors. */
 const PROCESSES_MS = 2000;
 
-/** Callbacks through which an actor system notifies the application. */
+/**
+ * Callbacks through which an actor system notifies the application.
+ *
+ * Every system that is connected to the storage receives every failure and dead letter, even if it runs no actors. If none
+ * is connected, the next one to open receives them. Each shard keeps its last 10,000 delivered reports, up to 16 MiB.
+ */
 export interface ActorSystemEvents extends NodeGroupOptions {
   /**
    * Called with whatever an actor's machine throws. By default, the failure is emitted as a process warning. The
@@ -50,6 +55,9 @@ export interface ActorSystemEvents extends NodeGroupOptions {
   /**
    * Called with each event that was not processed, and the reason. The same event may be reported again after
    * this process crashes. `status()` counts dead letters whether or not this callback is set.
+   *
+   * By default, Synod warns once for each machine and reason if the sender got no error. It does not warn about `threw` and
+   * `stopped`, or about events for a child that has ended.
    */
   readonly onDeadLetter?: DeadLetterHandler;
 }
@@ -222,6 +230,8 @@ export abstract class BaseActorSystem<Module, Status>
   /**
    * Erases an actor like `actor.erase()`, even if its machine is no longer exported. The actor need not exist.
    * Rejects with `SYNOD_BAD_OPTION` if the machine is not exported, has never run in this system, and has no dead letter.
+   *
+   * To check a name that is not exported, the call needs running shards, even with `transaction`.
    *
    * @example
    * await system.erase('retiredMachine', 'r-1');

@@ -27,7 +27,7 @@ export interface ConsoleCall {
 
 /** Options for {@link createConsoleHandler}. */
 export interface ConsoleHandlerOptions {
-  /** The path of the page, such as `/admin/jobs`. Defaults to `/`. */
+  /** The path of the page, such as `/admin/jobs`. Defaults to `/`. Requests must reach the handler with their whole path. */
   readonly basePath?: string;
   /**
    * Decides every request, including those for the page's files. Only `true` allows it. A `Response` with a status of 300 or
@@ -40,7 +40,7 @@ export interface ConsoleHandlerOptions {
   readonly readOnly?: boolean;
   /** Shows the button "Open in Stately". A URL replaces that of Stately's inspector. Defaults to false. */
   readonly stately?: boolean | string;
-  /** Receives the errors that `authorize` throws. Defaults to `console.error`. */
+  /** Receives the errors that `authorize` throws, for which the client gets 503. Defaults to `console.error`. */
   readonly onError?: (error: unknown, request: Request) => void;
 }
 
@@ -56,6 +56,9 @@ const OPTIONS = required(
 /**
  * Returns a function that serves the console and its HTTP API from your own server, behind your own login. Unlike
  * `openInspector`, it can neither trace nor crash nodes. The function never rejects: every error becomes a response.
+ *
+ * Another site can link to the console, but can neither frame it nor call its API. To show or change jobs, the console needs
+ * at least one running worker.
  *
  * @throws BadOptionError if `system` or an option is invalid, or `authorize` is missing.
  *

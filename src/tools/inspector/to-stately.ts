@@ -13,6 +13,9 @@ const CHARTS = required({ ...object, expected: 'the result of `cluster.charts()`
 /**
  * Adapts the inspection events of a cluster or an actor system for an XState inspector, such as Stately's.
  * It announces the actors again from time to time, for a page that connects late.
+ *
+ * To detach the observer, call `cluster.inspect(undefined)`.
+ *
  * @param observer The `inspect` property of the inspector, or a function.
  * @param charts The result of `cluster.charts()`.
  * @returns A listener to pass to `cluster.inspect()`.

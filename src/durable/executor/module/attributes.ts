@@ -28,7 +28,15 @@ export type AttributeValues = Readonly<
   Record<string, Optional<AttributeValue | readonly Optional<AttributeValue>[]>>
 >;
 
-/** Computes the attributes of an actor. It must be quick and synchronous, and have no side effects. */
+/**
+ * Computes the attributes of an actor. It must be quick and synchronous, and have no side effects.
+ *
+ * It must not read `children`, which are missing when Synod reindexes stored snapshots. Synod reindexes when a deploy
+ * changes the function's text or the machine's `version`, or adds or removes its migration, and runs no actions for that.
+ *
+ * An invalid value, such as a date, is not indexed, and causes the warning `SYNOD_BAD_ATTRIBUTES`. If the function throws,
+ * the actor keeps running without attributes, and Synod tries to index it again whenever the system starts.
+ */
 export type AttributesOf<Machine extends AnyStateMachine, Values = AttributeValues> = (
   snapshot: SnapshotFrom<Machine>,
 ) => Optional<Values>;

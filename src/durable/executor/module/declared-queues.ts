@@ -8,6 +8,9 @@ import { describeType, isPlainObject } from './config.ts';
 /**
  * The type of the export `queues`, which declares the limits of each queue. A step or `withRetry` names one in its option `queue`.
  *
+ * The export must be a plain object, and a name can have up to 100 characters. On PostgreSQL, changed limits apply once a
+ * worker with the new code runs a shard. In a cluster, the leader's code decides.
+ *
  * @example
  * export const queues: Queues = { video: { concurrencyMax: 3, total: { concurrencyMax: 20 } }, mail: {} };
  */

@@ -58,6 +58,10 @@ export interface RetryOptions<Input = unknown> {
   /**
    * Makes each attempt wait in a queue that the machines module declares in its export `queues`. It cannot be combined with
    * `concurrencyMax`, `rate`, `total` or `limitName`. Under plain XState, it limits nothing.
+   *
+   * The wait counts against neither `timeoutMs` nor `attemptsMax`. An attempt that is cancelled while it waits does not
+   * count against the rate. If the running code lacks the queue, as on an old worker during a deploy, the actor is stranded
+   * once its other running steps and promises have finished.
    */
   readonly queue?: string | undefined;
   /**
@@ -92,6 +96,8 @@ export interface RetryOptions<Input = unknown> {
    * In an actor system, attempts with the same name share their permits, provided that all or none of them have a
    * `total`. Synod warns with `SYNOD_LIMITS_DIFFER` if two attempts with the same name on one thread have different
    * limits for the same key, or different `total` options.
+   *
+   * Changed inline limits reach the waiting attempts gradually, because Synod must load each of their actors.
    */
   readonly limitName?: string | undefined;
 }

@@ -47,6 +47,9 @@ const OPTIONS = optionsOf<FromJobOptions>({
  * With a `queue`, the job waits without being loaded, and on PostgreSQL, any worker that has room can run it. To detect
  * changed code, Synod compares the source text of the handler and of the options, as it does for a function.
  *
+ * The result can have up to about 7 MB, because Synod stores it both for the step and as the output. A job is stored exactly
+ * like a function that returns `step('run', handler, options)`, so a deploy can turn one into the other.
+ *
  * @throws BadOptionError if an argument is invalid.
  *
  * @example
