@@ -55,5 +55,5 @@ export interface Envelope {
   readonly message: Message;
 }
 
-/** A message as a role receives it: an XState event with the sender's address in `from`. */
+/** A message as a role receives it: an XState event with the sender's address in `from`, which replaces any such field. */
 export type Received<M extends Message> = M & { readonly from: Address };

@@ -7,7 +7,10 @@ import { type Effect, sendEffect } from './effects.ts';
 
 /**
  * Returns an effect that sends a message. The message leaves the node only after all writes of the current
- * turn are on disk.
+ * turn are on disk. The message is not copied, so do not change it afterwards.
+ *
+ * A message above 64 MiB stops the sending node, or is dropped with `SYNOD_BAD_FRAME` if it is for a client. If a message
+ * has the reserved type `done`, `persisted`, `*` or `xstate.*`, the receiver drops its whole frame with the same warning.
  *
  * @throws BadOptionError if the message contains a `Set` or a `Map`.
  *

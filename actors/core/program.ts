@@ -25,7 +25,10 @@ export interface ProgramContext {
   readonly journalBytesMax?: number | undefined;
   /** The name of this node. */
   readonly node: string;
-  /** The names of all nodes at the time this node starts, including itself. */
+  /**
+   * The names of all nodes at the time this node starts, including itself. Under `synod serve`, these are the numbers of
+   * the members, in ascending order.
+   */
   readonly nodes: readonly string[];
   /** The initial members, where the host has stored them. They take precedence over the options of the program. */
   readonly founders?: readonly string[] | undefined;
@@ -114,6 +117,17 @@ export interface Members {
 
 /** The code that runs on a node: its machines by role, and the initial actors in start order. */
 export interface Program {
+  /**
+   * The machines by role. They differ from XState actors in these details:
+   *
+   * - Actions may change `context` in place. The entry actions of the initial state run as that state is entered, so
+   *   the guards and delays that follow them see the changed context.
+   * - An action may return an effect or an array of effects. Other return values are ignored.
+   * - If an asynchronous action rejects or resolves to an effect, the node only warns.
+   * - `self.id` is the actor's address. `self.send` and `sendTo` the actor itself work, and so does `self.getSnapshot`
+   *   once the actor has started.
+   * - `system.get` returns undefined, and emitted events have no listeners.
+   */
   readonly roles: Readonly<Record<string, AnyStateMachine>>;
   readonly start: readonly { readonly role: string; readonly input: unknown }[];
   /**

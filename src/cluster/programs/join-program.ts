@@ -37,6 +37,11 @@ const NEVER_JOINS: Rule = {
  *
  * @throws NoQuorumError if the node has not started within `timeoutMs`. By default, there is no limit.
  * @throws BadOptionError if an option is invalid.
+ * @example
+ * const members = { 0: 'host0:7400', 1: 'host1:7400', 2: 'host2:7400' };
+ * const options = { name: 'chain', program: './chain.ts', node: 0, members, dataDir: './data', tls: './host0' };
+ * await using member = await joinProgram(options);
+ * await member.request('0/replica', { type: 'write', value: 7 });
  */
 export async function joinProgram(options: JoinProgramOptions): Promise<ProgramCluster> {
   assertNotOnNodeThread();

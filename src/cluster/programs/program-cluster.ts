@@ -29,7 +29,10 @@ import { NodeGroup, type NodeGroupOptions } from '../node-group.ts';
 export interface RequestOptions {
   /** How long to wait for a response. Defaults to 10,000 ms, and to no limit in a `workload`. */
   readonly timeoutMs?: number;
-  /** The interval at which the message is sent again. Defaults to 100 ms. Use `Infinity` to send it once. */
+  /**
+   * The interval at which the message is sent again. Defaults to 100 ms. Use `Infinity` to send it once. Raise it if
+   * a role needs longer for a request, because the copies would otherwise pile up.
+   */
   readonly retryMs?: number;
 }
 
@@ -46,7 +49,7 @@ export interface ProgramClusterOptions extends NodeGroupOptions {
 export interface ProgramNodeStatus {
   readonly node: number;
   readonly up: boolean;
-  /** The node's counters since it started. Undefined if the node is down or does not respond. */
+  /** The node's counters since it started. Undefined if the node is down or does not respond within 3 s. */
   readonly tally: NodeTally | undefined;
 }
 
@@ -154,7 +157,8 @@ export class ProgramCluster extends NodeGroup {
   /**
    * Sends a message to an actor, and resolves with the first message that any actor sends to its `from`
    * address. The message is repeated until then, so it may arrive several times. `from` is the same for all
-   * repetitions and differs between requests, so a role can use it to detect duplicates.
+   * repetitions and differs between requests, so a role can use it to detect duplicates. A response of the
+   * type `refused` is ignored, because a node uses that type to report a full queue.
    *
    * @throws NoSuchNodeError if the address names an unknown node.
    * @throws TimeoutError if no response arrives within `timeoutMs`. The request may still take effect.

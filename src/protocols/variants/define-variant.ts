@@ -28,7 +28,17 @@ import { variationOf, variedModel, variedSimulation } from './varied-checks.ts';
 // biome-ignore lint/suspicious/noExplicitAny: each role has its own context and events.
 export type RuleArguments = { readonly context: any; readonly event: any };
 
-/** Replaces a rule. `original` runs the built-in rule, by default with the same arguments. */
+/**
+ * Replaces a rule. `original` runs the built-in rule, by default with the same arguments.
+ *
+ * @example
+ * // This server grants a vote, but does not store it.
+ * const server: RoleReplacements = {
+ *   actions: {
+ *     grantVote: (_, original) => [original() ?? []].flat().filter(({ effect }) => effect !== 'persist'),
+ *   },
+ * };
+ */
 export type Replacement<Result> = (args: RuleArguments, original: (args?: RuleArguments) => Result) => Result;
 
 /** The rules of one role that a variant replaces, by name. */
@@ -49,11 +59,14 @@ export interface VariantDefinition {
   readonly nodes?: number;
   /** The replaced rules, by role. */
   readonly roles?: Readonly<Record<string, RoleReplacements>>;
-  /** For Paxos only. The roles, the invariants and the inspector then use these sizes instead of majorities. */
+  /**
+   * For Paxos only. The roles, the invariants and the inspector then use these sizes instead of majorities. A leader still
+   * steps down unless a majority responds. Without a majority and both quorums, a command of a script can wait forever.
+   */
   readonly quorums?: Quorums;
   /**
    * `false` turns off the built-in invariant of that name. A function replaces that invariant, or adds one. The simulator calls
-   * it after each turn of any node.
+   * it with `actors` and `messages` after each turn of any node. The model checker does not call it, and says so in a note.
    */
   readonly invariants?: Readonly<Record<string, false | Invariants[string]>>;
 }

@@ -19,14 +19,20 @@ export type ModelName = (typeof MODEL_NAMES)[number];
  */
 export type ConsistencyModel = ModelName | SequentialModel | TransactionsModel | SessionsModel;
 
-/** Requires transactions to be serializable. */
+/**
+ * Requires transactions to be serializable. All keys start without a value, and the values of a key must be unique.
+ *
+ * @example
+ * const end = new HistoryRecorder().invoke({ process: 0, f: 'txn', value: [['r', 'x', null], ['append', 'y', 12]] });
+ * end('ok', { value: [['r', 'x', [7]], ['append', 'y', 12]] }); // or end('fail') if it was aborted
+ */
 export interface TransactionsModel {
   readonly name: 'transactions';
   /** Whether the order must also respect real time (strict serializability). Defaults to false. */
   readonly realTime?: boolean;
 }
 
-/** Requires puts and gets to keep the four session guarantees. */
+/** Requires puts and gets to keep the four session guarantees. All keys start without a value. */
 export interface SessionsModel extends SessionCheckOptions {
   readonly name: 'sessions';
 }

@@ -24,7 +24,12 @@ import { varied } from '../../cluster/variant-program.ts';
 export interface SimulatedWorldOptions extends NodeGroupOptions {
   /** Determines every random choice. The same seed produces the same run. */
   readonly seed: number;
+  /**
+   * By default, a message takes 0.1 to 0.5 ms, and all probabilities are 0. `reorderMsMax` defaults to 50, and
+   * `echoMsMax` to 2,000.
+   */
   readonly network?: Partial<NetworkSettings>;
+  /** By default, a flush takes 0.3 to 1 ms, and no unflushed transaction survives a crash. */
   readonly disk?: Partial<DiskSettings>;
   /** Where nodes keep their journals and stores. The default, `lmdb`, uses a simulated disk. */
   readonly journal?: JournalKind;
@@ -44,6 +49,9 @@ export interface SimulatedWorldOptions extends NodeGroupOptions {
    * - No subscriber still has to poll after a fault. A client that subscribes to an actor polls the nodes
    *   regularly, and the simulator normally postpones these polls. After a fault that could affect the
    *   client, the simulator skips no time until the client has polled.
+   *
+   * If a long `world.run` is slow, something keeps the nodes busy, such as a call that is being retried, or a node that
+   * asks for votes again and again. Experiments, the inspector and `world.step()` never skip time.
    */
   readonly skipIdle?: boolean;
   /** Called with each event. */

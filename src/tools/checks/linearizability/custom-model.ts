@@ -24,7 +24,10 @@ import type { PlainValues } from './plain-values.ts';
  */
 // biome-ignore lint/suspicious/noExplicitAny: only the author knows the state.
 export interface CustomModel<State = any> {
-  /** The state before the first operation. All states must be plain data. The order within a `Map`, a `Set` or an object is part of a state. */
+  /**
+   * The state before the first operation. All states must be plain data. The order within a `Map`, a `Set` or an object is
+   * part of a state, so keep entries sorted if their order does not matter. The checker then visits fewer states.
+   */
   readonly initial: State;
   /**
    * Performs one operation on a copy of the state. Returns undefined if the operation cannot complete in that state, as when
@@ -37,7 +40,11 @@ export interface CustomModel<State = any> {
 export interface ModelCall {
   /** The name of the operation. */
   readonly f: string;
-  /** The argument, or null if there is none. */
+  /**
+   * The argument, or null if there is none. In an EDN history, `:red` and `red` become `'red'`, a tag is dropped, and `1.0`
+   * becomes `1`. If two different values would become the same, the model receives `':red'`, `"'red"` or the EDN text of the
+   * tagged value instead. A history with two forms of one number is rejected.
+   */
   // biome-ignore lint/suspicious/noExplicitAny: only the author knows the arguments.
   readonly value: any;
 }

@@ -42,7 +42,10 @@ type BuiltInModel = 'register' | 'kv';
  */
 export interface InitializedModel {
   readonly name: BuiltInModel;
-  /** The value before the first operation. Null means no value. */
+  /**
+   * The value before the first operation, for every key. Null means no value. A `delete` still leaves null, so if your
+   * store returns the initial value for a deleted key, record each delete as a `put` of that value.
+   */
   readonly initial: Value | object;
 }
 

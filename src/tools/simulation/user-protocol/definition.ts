@@ -17,20 +17,31 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly workload: (client: WorkloadClient) => Promise<unknown>;
   /**
    * Conditions by name, which are checked after each turn of any node. Invariants that remember earlier
-   * states must be returned by a function, which is called once for each run.
+   * states must be returned by a function, which is called once for each run. They make the model checker much
+   * slower, because it must visit a state again for each run that leads to it.
    */
   readonly invariants?: Invariants | (() => Invariants);
   /** Situations by name that a complete exploration must reach, so that it cannot pass because nothing happened. */
   readonly sometimes?: Predicates;
-  /** Conditions by name that must become true, and stay true, once faults and new requests stop. */
+  /**
+   * Conditions by name that must become true, and stay true, once faults and new requests stop.
+   *
+   * The simulator checks them `recoveryMsMax` after the last request, and for one more second. It does so after the
+   * faults, and again after the final restarts. The model checker gives up on a fair run that has not repeated after
+   * 200 rounds, and stops checking after ten such runs.
+   */
   readonly eventually?: Predicates;
-  /** The roles whose spawned actors stay in `actors(role)` after they have reached a final state. */
+  /**
+   * The roles whose spawned actors stay in `actors(role)` after they have reached a final state, as the actors in `start`
+   * always do. A finished actor disappears when its node crashes, or when another actor starts at its address.
+   */
   readonly keepsDone?: readonly string[];
   /** What the protocol relies on. Neither the simulator, the search nor the model checker violates these assumptions. */
   readonly assumes?: Assumptions;
   /**
    * Limits the model checker, as a state constraint does in TLC. A state for which this returns false is checked against the
-   * invariants, but nothing that follows it is explored. Simulations ignore it.
+   * invariants, but nothing that follows it is explored, not even for a deadlock or `eventually`. It must be true in
+   * the initial state. Simulations ignore it, but the random walks of `synod search` obey it.
    */
   readonly constraint?: (cluster: ClusterState) => boolean;
   /**
@@ -46,13 +57,19 @@ export interface ProtocolDefinition extends ProgramOptions {
    * options, as in `{ name: 'transactions', realTime: true }`, or a custom model.
    */
   readonly model?: ConsistencyModel;
-  /** The operations of the model checker, which start in this order. Each is a single request. */
+  /**
+   * The operations of the model checker, which start in this order. Each is a single request with a fixed message. If a
+   * client must pass a token from one response to its next request, keep the token in a role that acts for the client.
+   */
   readonly operations?:
     | readonly ClientOperation[]
     | ((nodes: readonly string[]) => readonly ClientOperation[]);
   /**
    * The names of all context fields that hold times from the node's clock. The model checker then treats states
    * that differ only in the current time as equal. Omit this option if messages or journals hold times.
+   *
+   * Every number within a listed field counts as a time, and invariants see it relative to a clock that reads 0. Store
+   * "no time" as `-Infinity`, because 0 would lie ever further in the past, so states would never repeat.
    */
   readonly times?: readonly string[];
   /**
@@ -64,7 +81,21 @@ export interface ProtocolDefinition extends ProgramOptions {
   readonly sizes?: readonly number[];
   /** The number of concurrent clients. Defaults to 3. */
   readonly clients?: number;
-  /** The faults to inject. Defaults to all that neither destroy files nor change the members. */
+  /**
+   * The faults to inject. Defaults to all that neither destroy files nor change the members. With `duplication`, but
+   * without `reordering` and `late`, the first copy of each message arrives in order.
+   *
+   * The list also selects what the model checker explores:
+   *
+   * - `crash`, `bomb`, `mid-turn` and `half-flush` enable `crashes`. A crash between a write and its messages needs
+   *   `mid-turn` or `half-flush`, and a crash between two messages of a turn needs `bomb`.
+   * - `loss`, `cut` and `partition` enable `cuts`.
+   * - `duplication` (repeated messages), `reordering` (overtaken messages) and `late` (both) enable `reorders`.
+   * - `client-loss`, `client-cut` and `reordering` enable lost requests and responses. An explicit bound on `retries`
+   *   enables lost responses too.
+   *
+   * If you set `crashes` or `reorders` although the list has no such fault, the checker explores all its forms.
+   */
   readonly faults?: readonly FaultName[];
   /** Operations must complete within this much virtual time after the last fault. Defaults to 10,000 ms. */
   readonly recoveryMsMax?: number;
@@ -84,12 +115,20 @@ export interface NodeTable {
 
 /** The assumptions of a protocol about its environment. */
 export interface Assumptions {
-  /** Whether every message that is not lost is processed before any timeout that waits for it. Defaults to false. */
+  /**
+   * Whether every message that is not lost is processed before any timeout that waits for it. Defaults to false.
+   *
+   * `faults` must then not list `delay`, `reordering`, `late`, `slow-node`, `slow-disk`, `pause` or `drift`. A simulated
+   * message and its flush still take up to 2 ms, or 8 ms with `sendLazily`. The model checker advances the clocks only
+   * when no message is in flight and all nodes have finished their turns and writes.
+   */
   readonly timelyMessages?: boolean;
   /**
    * At most this many nodes crash, and none restarts. By default, any node may crash, and restarts later.
+   * The number is also the default and the maximum of the model checker's `crashes`, if `faults` has a kind of crash.
    *
-   * With this option, the simulator abandons a client's operation in two cases:
+   * With this option, the simulator abandons a client's operation in two cases. Its `request` then never resolves,
+   * and the history records the outcome `info`:
    *
    * - For 100 ms, all of the operation's unanswered requests have been requests to crashed nodes, and none of
    *   them has a `timeoutMs`. The client then starts its next operation.
@@ -119,7 +158,7 @@ export interface ClientCall extends Omit<Call, 'process'> {
 export interface ClientOperation {
   /** An address, or only a role, in which case every node is tried. */
   readonly to: string;
-  /** The request. The second member admits object literals with further properties. */
+  /** The request, which the first response completes. The second member admits object literals with further properties. */
   readonly message: Message | (Message & Readonly<Record<string, unknown>>);
   /** The operation for the `model`, as for {@link WorkloadClient.invoke}, or null if the request is none. */
   readonly call?: ClientCall | null;
@@ -144,7 +183,7 @@ export interface WorkloadClient {
 // biome-ignore lint/suspicious/noConfusingVoidType: an invariant that uses assertions returns nothing.
 export type Invariants = Readonly<Record<string, (cluster: ClusterState) => boolean | void>>;
 
-/** The state of a simulated cluster between two turns. */
+/** The state of a simulated cluster between two turns. Do not modify what its functions return. */
 export interface ClusterState {
   /**
    * Returns the actors of a role in node order. Do not modify their contexts. With `{ nodes: 'up' }`, lists only
