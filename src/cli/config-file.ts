@@ -37,7 +37,7 @@ export function withConfigFile(
 ): Command {
   return command.option(
     '--config <file>',
-    'JSON file with these flags as keys; command-line flags take precedence',
+    'JSON file with these flags as keys, which may have comments; command-line flags take precedence',
     (file: string) => {
       const flags = command.options.filter((option) => option.attributeName() !== 'config');
       const given = readConfig(file, [...others, ...flags]);

@@ -40,11 +40,17 @@ export interface ConnectClusterOptions extends NetworkOptions, NodeGroupOptions 
   /**
    * The node addresses (`host:port`), keyed by node number or as an array. A subset is enough, because each
    * node knows the others. With NATS, an array of node numbers.
+   *
+   * The addresses may differ from those that the nodes announce, as the published ports of containers do. If the announced
+   * addresses are unreachable, list every node. `tls` or `insecure` is required if a given or an announced address is remote.
    */
   readonly members: Members | readonly string[];
   /** The cluster's protocol. Required for `2pc` and `eventual`, which have their own client types. */
   readonly protocol?: ProtocolName | '2pc' | 'eventual';
-  /** How long to wait for enough nodes to be reachable, in milliseconds. Defaults to 10,000. */
+  /**
+   * How long to wait for enough nodes to be reachable, in milliseconds. Defaults to 10,000. If a certificate has prevented the
+   * connection, the `cause` of the `SYNOD_NOT_REACHED` error is the last warning about it.
+   */
   readonly timeoutMs?: number;
 }
 

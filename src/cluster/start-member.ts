@@ -45,14 +45,15 @@ export interface MemberPlace extends NetworkOptions {
   /**
    * The node addresses (`host:port`) keyed by node number, or with NATS an array of node numbers. The first
    * start stores these as the membership. Later starts use only the addresses, and reject a list that
-   * contradicts the stored membership.
+   * contradicts the stored membership. An empty node that lists only itself creates a cluster of one node.
    */
   readonly members: Members;
   /** The number of the node that runs in this process. Must be in `members`. */
   readonly node: number;
   /**
    * The address to listen on, as `host:port`. Defaults to the node's address in `members`. If that has a host
-   * name that resolves to loopback, such as 127.0.1.1 on Debian, the default is all interfaces.
+   * name that resolves to loopback, such as 127.0.1.1 on Debian, the default is all interfaces. That does not apply to
+   * `localhost` and its subdomains, or if another member has the same port on a loopback address.
    */
   readonly listen?: string;
   /**

@@ -42,12 +42,13 @@ export function withFilterOptions(command: Command): Command {
     .option('--no-paused', 'only actors that are not paused')
     .option(
       '--entered-before <time>',
-      'only actors in their state for longer than 2h, or since before a date',
+      'only actors in their state for longer than 2h, or since before a date (local time by default)',
     )
     .option('--id-prefix <text>', 'only actors whose id starts with this text')
     .option(
       '--attribute <name=value>',
-      'only actors with this attribute; needs --machine, and can be repeated',
+      'only actors with this attribute; needs --machine, and can be repeated. ' +
+        '7 is a number and true a boolean, but 007 and "7" are strings',
       collect,
     )
     .option('--stranded', 'only actors that the deployed code cannot load')

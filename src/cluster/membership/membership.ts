@@ -11,7 +11,10 @@ export interface Leadership extends Pick<LeaderStatus, 'term' | 'request' | 'tra
   readonly members: Members;
 }
 
-/** Options that limit how long a membership change or leadership transfer may take. */
+/**
+ * Options that limit how long a membership change or leadership transfer may take. A change waits for one that is in progress,
+ * even from another connection. If the new node of that change is down, it is removed, and that change fails with `SYNOD_GIVEN_UP`.
+ */
 export interface ChangeOptions {
   /** How long to wait for the change, in milliseconds. Defaults to 60,000. */
   readonly timeoutMs?: number;

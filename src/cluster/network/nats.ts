@@ -19,12 +19,13 @@ export interface NatsOptions {
   readonly password?: string;
   /** The token for NATS servers that use token authentication. */
   readonly token?: string;
-  /** The path of a credentials file (`.creds`). */
+  /** The path of a credentials file (`.creds`). A renewed file takes effect with the next connection to a server. */
   readonly credentials?: string;
   /**
    * The CA that signed the servers' certificates, plus a client certificate and key if the servers require
    * one. Pass PEM strings, or a folder with `ca.pem`, `cert.pem` and `key.pem`. Defaults to the CAs that
-   * Node.js trusts.
+   * Node.js trusts. A server's certificate must name its host as it appears in `servers`. A folder is read again for
+   * each new connection.
    */
   readonly tls?: string | Partial<Credentials>;
 }
@@ -58,6 +59,9 @@ const OPTIONS = required(
  * Creates a `transport` that routes all traffic between a cluster's processes through NATS servers. This
  * function only validates the options and reads the files. The connection is made by `joinCluster` or
  * `connectCluster`.
+ *
+ * Synod does not use JetStream, and the servers' `max_payload` does not limit the size of its messages. While no server is
+ * available, the nodes cannot reach each other, and wait for one to return.
  *
  * @throws BadOptionError if an option is invalid or a file cannot be read.
  * @throws CertificateError if the certificates cannot be used.

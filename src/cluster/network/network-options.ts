@@ -17,8 +17,8 @@ export interface NetworkOptions {
   readonly transport?: NatsTransport;
   /**
    * PEM certificates, which the same CA must have signed for all processes, or a folder with `ca.pem`,
-   * `cert.pem` and `key.pem`. A folder is read again for each new connection. Without `tls`, only loopback
-   * addresses are allowed.
+   * `cert.pem` and `key.pem`. A folder is read again for each new connection, whereas PEM strings cannot be
+   * renewed. Without `tls`, only loopback addresses are allowed.
    *
    * `ca.pem` can hold several certificate authorities. The one that issued `cert.pem` must be within its
    * validity period, but the others may have expired. If `ca.pem` does not contain the issuer of `cert.pem`,

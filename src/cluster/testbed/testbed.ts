@@ -9,11 +9,18 @@ export interface TestbedOptions {
   /**
    * The hosts, to which the nodes are dealt in turn: an array, or a list with commas. Each is written
    * `[user@]host[:port]`, where `user` may contain `@`. The ports of a host's nodes count from that port, by default 7400.
+   * Put an IPv6 address in brackets. The master and all hosts must be able to resolve each name.
    */
   readonly on?: string | readonly string[] | undefined;
-  /** The command that runs a program on a host, as words or as one string. Defaults to `ssh`. */
+  /**
+   * The command that runs a program on a host, as words or as one string. Defaults to `ssh`. The master appends the host and
+   * `sh`, and the command must forward its standard input to that shell.
+   */
   readonly via?: string | readonly string[] | undefined;
-  /** A folder with `ca.pem`, `cert.pem` and `key.pem`. It has the same path here and on every host. */
+  /**
+   * A folder with `ca.pem`, `cert.pem` and `key.pem`. It has the same path here and on every host. With certificates, a host
+   * that is given by name listens on all interfaces. Without them, it listens only on the IP address of its name.
+   */
   readonly tls?: string | undefined;
   /** Allows connections without certificates. Anyone who can reach a node's port can then read and change all data. */
   readonly insecure?: boolean | undefined;

@@ -25,7 +25,8 @@ const READ_OPTIONS = optionsOf<ReadOptions>({ independent: flag });
 
 /**
  * Parses a history from JSON, EDN or a Jepsen log. The format is detected from the content. Events that have a `time` or an
- * `index` are put in that order.
+ * `index` are put in that order. Without a unique `index`, operations of different processes that touch at one time overlap.
+ * In EDN, a list equals a vector with the same elements, but sets, vectors and values with different tags differ.
  * @param file The file name to use in error messages.
  * @throws BadHistoryError if the format is unknown or the history is malformed.
  * @example
