@@ -27,7 +27,12 @@ class Notice extends Error {
   }
 }
 
-/** Returns the means to write one answer. Each must be used between the steps of the function. */
+/**
+ * Returns the means to write one answer. Each must be used between the steps of the function.
+ *
+ * Synod does not export this adapter, because each major version of the SDK changes the interfaces that it needs. Errors go
+ * to `onAttemptFailed`, without the words of the prompt. A changed prompt needs no precautions in a deploy.
+ */
 export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: string) {
   const { step, receive, setState, signal } = steps;
   const progress: Progress = { id, chunks: [], calls: 0, approvals: [] };
@@ -118,11 +123,20 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
     streamText: ((options) =>
       ai.streamText({ maxRetries: 0, onError() {}, ...options })) as typeof ai.streamText,
 
-    /** Makes each call of a model a step. */
+    /**
+     * Makes each call of a model a step, with `options` as its retry options. The step retries a failed or interrupted call,
+     * and obeys `Retry-After`, unless the provider marks the error as not retryable.
+     */
     model: (model: Model, options: StepOptions = {}) =>
       ai.wrapLanguageModel({ model, middleware: middlewareFor(options) }),
 
-    /** Returns the `execute` function of a tool. With `approvalMs`, it first waits that long for a {@link Decision}. */
+    /**
+     * Returns the `execute` function of a tool. With `approvalMs`, it first waits that long for a {@link Decision}.
+     *
+     * If the request is rejected or times out, the tool does not run, and the model gets an error. If the tool throws, the
+     * model and the page see only a fixed message, so return a problem that they should know of. The result is converted to
+     * JSON.
+     */
     execute<In>(name: string, run: (input: In, step: StepContext) => unknown, given?: ToolOptions) {
       const { approvalMs, ...options } = given ?? {};
       return async (input: In, { toolCallId: id }: ToolExecutionOptions<unknown>): Promise<ai.JSONValue> => {
@@ -139,7 +153,13 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
       };
     },
 
-    /** Publishes the result of `streamText` as the function's state. Resolves with the message, and why it is incomplete. */
+    /**
+     * Publishes the result of `streamText` as the function's state. Resolves with the message, and why it is incomplete.
+     *
+     * `metadata.problem` is `cut` if the model has ended early or `stopWhen` has ended the loop after a tool call, `failed`
+     * after an error, and `stopped` after a cancellation. A cancellation keeps the text so far, and lets a running tool
+     * finish.
+     */
     async publish(result: Pick<StreamTextResult<never, never, never>, 'toUIMessageStream'>) {
       let [messages, shown] = [[] as UIMessage[], 'nothing'];
       const onError = (error: unknown): string => {

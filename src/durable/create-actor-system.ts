@@ -51,11 +51,18 @@ export interface CreateActorSystemOptions<Config = never, Services = object>
     ListenMetricsOptions,
     CloseOptions,
     Omit<ThreadOptions, 'journal' | 'trace' | 'seed'> {
-  /** The folder in which the actors are stored. Without it, they exist only in memory. */
+  /**
+   * The folder in which the actors are stored. It must be on a local disk, and serves one process. Without the option,
+   * actors exist only in memory. An explicit `undefined`, as from an environment variable that is not set, is rejected with
+   * `SYNOD_BAD_OPTION`.
+   */
   readonly dataDir?: string;
   /**
    * The URL of the module that exports the machines. The name of each export is the name to pass to `start`
    * and `get`.
+   *
+   * A relative path starts at the working directory. If a `.ts`, `.mts` or `.cts` file is missing, Synod loads its
+   * JavaScript counterpart, and vice versa.
    */
   readonly machines: URL | string;
   /**

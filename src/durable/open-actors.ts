@@ -55,6 +55,9 @@ const OPTIONS = optionsOf<OpenActorsOptions>({ onActorFailed: callback, onDeadLe
  * across failovers, and each is applied at most once. Closing `client` rejects pending calls with
  * `ClosedError` and completes all subscriptions.
  *
+ * A call to an actor times out after 10 s by default, whatever the `timeoutMs` of `client`. To change that limit, pass
+ * `timeoutMs` to the call.
+ *
  * @throws BadOptionError if an argument is invalid.
  *
  * @example

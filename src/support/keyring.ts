@@ -29,9 +29,20 @@ const CACHED_SUBKEYS_MAX = 4096;
 /** Shorter than a key in base64, so that a key which was given as a name never reaches a message. */
 const NAME = /^[\w.-]{1,32}$/;
 
-/** The keys with which a system on PostgreSQL encrypts its data. */
+/**
+ * The keys with which a system on PostgreSQL encrypts its data.
+ *
+ * Each process derives subkeys with HKDF-SHA-256 and a random salt, and replaces a subkey after 4 GiB, so one key can
+ * encrypt any amount of data. An encrypted value grows by 40 bytes plus the length of the key's name, and cannot be
+ * compressed. An altered row of the inbox becomes a dead letter.
+ */
 export interface EncryptionOptions {
-  /** By name: 32 random bytes in base64, as from `openssl rand -base64 32`. */
+  /**
+   * By name: 32 random bytes in base64, as from `openssl rand -base64 32`.
+   *
+   * A name has up to 32 letters, digits, dots, hyphens and underscores. With a missing or wrong key, opening the system
+   * fails with `SYNOD_ENCRYPTION_KEY`.
+   */
   readonly keys: Readonly<Record<string, string | undefined>>;
   /**
    * The name of the key that encrypts new data. Without it, the keys only decrypt.
@@ -39,6 +50,9 @@ export interface EncryptionOptions {
    * Only a process that runs actors, a restore or `synod postgres reencrypt` can switch a schema to a new
    * key. Until that switch, a client from `connectActorSystem` writes with the old key, even if it names the
    * new key here. If the schema is not encrypted yet, Synod rejects a client that names a current key.
+   *
+   * A killed process can block the next stage of a rotation until its lease expires. A process that stalls for longer than
+   * its lease can miss the rotation, and must then be restarted with the new option.
    */
   readonly current?: string | undefined;
 }

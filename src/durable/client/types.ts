@@ -30,7 +30,13 @@ export type StartOptions<Machine extends AnyStateMachine> = {
   readonly timeoutMs?: number;
   /** Rejects the call with `GivenUpError` when aborted. The actor may still be started. */
   readonly signal?: AbortSignal;
-  /** On PostgreSQL, starts the actor only if this transaction commits. See {@link SendOptions.transaction}. */
+  /**
+   * On PostgreSQL, starts the actor only if this transaction commits. See {@link SendOptions.transaction}.
+   *
+   * Once the transaction has committed, every call finds the actor, even if the start is still in the inbox. A `start`,
+   * `delete` or `erase` without a transaction never overtakes the committed calls for its actor. If no running process has
+   * the machine, the actor is stranded, and keeps its events.
+   */
   readonly transaction?: ApplicationTransaction;
 } & (undefined extends InputFrom<Machine>
   ? {
@@ -60,7 +66,17 @@ export interface SqlTransaction {
   query(text: string, values: unknown[]): PromiseLike<unknown>;
 }
 
-/** An open transaction of the application: a database client, or the transaction of an ORM. */
+/**
+ * An open transaction of the application: a database client, or the transaction of an ORM.
+ *
+ * Nested transactions work: a rollback to a savepoint undoes the calls after it. A call takes no lock that other calls need.
+ * Your library's database errors are passed on unchanged, unless they have a known remedy and so get a `SYNOD_POSTGRES_`
+ * code.
+ *
+ * `SYNOD_BAD_OPTION` rejects a client without an open transaction, a pool or its wrapper, and the main client of an ORM,
+ * even after a manual `BEGIN`. It also rejects a Prisma client whose extension runs each statement in a separate
+ * transaction. Pass the `tx` of a client without that extension.
+ */
 export type ApplicationTransaction = SqlTransaction | OrmTransaction;
 
 /** Writes operations of one kind so that they take effect if, and only if, the transaction commits. */
@@ -87,6 +103,15 @@ export interface SendOptions extends ActorRequestOptions {
    * On PostgreSQL, writes the event in this transaction of the application. The actor processes it exactly once if the
    * transaction commits, and never otherwise. The call resolves once the event is written, and has no timeout of its
    * own. An event that cannot be delivered becomes a dead letter.
+   *
+   * Synod checks an `idempotencyKey` after the commit. It drops a repeated event, and a different event with that key
+   * becomes a dead letter with the reason `conflict`. `mailboxMax` does not limit such events, and an event for a failed
+   * actor waits for the retry. A later call of this system that changes the actor waits for the delivery, and holds up the
+   * system's next calls to that shard.
+   *
+   * The event arrives before a timer of its actor if it commits before the deadline, even across a restore. It arrives after
+   * the timer if it is written after the deadline. Otherwise it comes first only if the timer has not fired yet, because an
+   * open transaction delays no timer.
    */
   readonly transaction?: ApplicationTransaction;
 }

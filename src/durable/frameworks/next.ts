@@ -38,6 +38,9 @@ const RUNTIME_PEERS = ['pg', '@opentelemetry/api'];
  * the system follows hot reloads, and standalone output contains the files that Synod's threads load. As in Next.js, the
  * configuration may be an object, a promise, or a function that returns either.
  *
+ * If a route exports a handler from `synod/http` as `GET`, a client component gets its types from `import type { GET }` and
+ * `connectActor<typeof GET, 'order'>`.
+ *
  * @example
  * // next.config.ts
  * export default withSynod({ output: 'standalone' });

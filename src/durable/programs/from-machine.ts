@@ -61,7 +61,11 @@ export interface FromMachineOptions<
   readonly codecs?: Codecs;
   /** Opens the machine's dependencies and returns its implementations. Runs once on each executor thread. */
   readonly provide?: ProvideOne<Machine, Config>;
-  /** The limits of the queues that the machine uses, like the export `queues` of a machines module. */
+  /**
+   * The limits of the queues that the machine uses, like the export `queues` of a machines module.
+   *
+   * Each application has its own queues, with separate limits.
+   */
   readonly queues?: Queues;
   /** Plain data for `provide`. Each node evaluates the module, and so computes its own value. */
   readonly config?: Config;

@@ -1,11 +1,20 @@
 /* The types of event streams. Browsers use them too, so they depend only on XState. */
 import type { AnyActorLogic, AnyEventObject, AnyStateMachine, EmittedFrom, EventObject } from 'xstate';
 
-/** Options for `events`. */
+/**
+ * Options for `events`.
+ *
+ * Reading does not load the actor into memory, and a slow reader delays nothing else. Each system allows 65,536 waiting
+ * readers for each shard, and a further reader gets `SYNOD_OVERLOADED`. If the system option `emitted` is off, a reader gets
+ * `SYNOD_UNSUPPORTED`.
+ */
 export interface EventsOptions {
   /**
    * The offset of the last event that the reader already has. 0 requests all events that the actor has ever emitted. By
    * default, the stream starts with the oldest event that is still kept.
+   *
+   * If `emitted` was off for a while, 0 requests the events since it was last turned on. An unknown offset causes
+   * `SYNOD_EVENTS_GONE`, and so does the offset of an event that a restore has undone.
    */
   readonly after?: number | undefined;
   /** Makes the iterator throw `GivenUpError` when aborted. */
@@ -17,14 +26,28 @@ export interface EventsOptions {
   readonly onOpen?: ((after: number) => void) | undefined;
 }
 
-/** An event that an actor or one of its descendants has emitted. */
+/**
+ * An event that an actor or one of its descendants has emitted.
+ *
+ * Synod writes the events of a promise in batches, up to 50 ms apart. It ignores those that a promise emits after it has
+ * ended or was aborted.
+ */
 export interface StreamedEvent<Event = AnyEventObject> {
-  /** One more than the offset of the actor's previous event. Pass it as `after` to resume. */
+  /**
+   * One more than the offset of the actor's previous event. Pass it as `after` to resume.
+   *
+   * The first offset can be above 1, because Synod skips the offsets that deleted actors have used. Offsets continue when a
+   * failed actor is retried. After a restore, the restored events keep their offsets, and new events get far higher ones.
+   */
   readonly offset: number;
   readonly event: Event;
   /** The id of the child that has emitted the event, such as `answer` or `writer/answer`. Undefined for the actor itself. */
   readonly source: string | undefined;
-  /** Identifies one execution of the source. It changes when a promise or a callback is retried or starts again. */
+  /**
+   * Identifies one execution of the source. It changes when a promise or a callback is retried or starts again.
+   *
+   * If a machine emits the event, it stays the same.
+   */
   readonly run: string;
 }
 

@@ -28,6 +28,13 @@ export interface Backups {
    *
    * `restoreBackup` restores the file to a data folder with any number of threads, a replicated system or PostgreSQL.
    *
+   * A restored system counts as the same system, unless it has moved to several hosts, or to a schema that the restoring
+   * role does not own. A killed backup leaves a `.part` file, which you can delete.
+   *
+   * A data folder can grow during a backup, and the backup starts over if a thread restarts. On PostgreSQL, the backup
+   * includes the committed calls that are still in the inbox. It reads one snapshot, which delays `VACUUM`, and fails if the
+   * connection is lost. Backups and restores ignore `statement_timeout` and `transaction_timeout`.
+   *
    * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system is in memory.
    * @throws PostgresError if the database cannot be read, or does not respond within `timeoutMs`.
    * @throws BadOptionError if `file` is not a usable path, is among a data folder's own files, or has anything but a backup of this system.

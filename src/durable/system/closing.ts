@@ -10,6 +10,18 @@ export interface CloseOptions {
   /**
    * How long closing first waits for the running steps and promises. Meanwhile, the process serves all calls, but takes no
    * further job. Defaults to 0. See docs/actors/shutdown.md.
+   *
+   * The drain also waits for a promise that a statechart invokes as soon as a running one has finished, and for a step that
+   * blocks its thread for less than `hungMs`. It ends if a replicated system loses its majority.
+   *
+   * An actor still starts steps without a limit if a call of `output()` is pending, or if it gets a `request` or a new
+   * subscription during the drain. So does an actor to which the service of a running step is subscribed, and the callee of
+   * an awaited function. A pending `output()` prolongs the drain until its function sleeps, waits for an event or reaches a
+   * step with a limit, even in another process.
+   *
+   * A job with a limit cannot start in a draining process. So the drain stops waiting for a step whose service has waited 2
+   * s for such a job, or rejects because of a `SYNOD_TIMEOUT`. The step is aborted and runs again later, which does not
+   * count against `attemptsMax`.
    */
   readonly drainMs?: number | undefined;
 }

@@ -38,6 +38,8 @@ export function createTestSystem<Module extends object>(
  * Time moves in `advance`, and while the test awaits a call that cannot complete otherwise, such as `waitFor`,
  * up to the timeout of that call.
  *
+ * Unlike in a real system, uncaught errors go to the test runner, and `hungMs` has no effect.
+ *
  * @throws BadOptionError if an option is invalid.
  * @throws ProvideFailedError if the module's `provide` throws, or an implementation has an unknown name.
  *

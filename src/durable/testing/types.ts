@@ -18,9 +18,13 @@ export interface TestCode<Module> {
   /**
    * Replacements for `actors`, `actions`, `guards` and `delays`, by machine name. They take precedence over
    * those of the module's `provide` function.
+   *
+   * To type the `input` of a fake that you write inline, call `createTestSystem<typeof machines>`.
    */
   readonly provide?: Provided<NoInference<Module>>;
-  /** Plain data for the module's `provide` function. */
+  /**
+   * Plain data for the module's `provide` function, which runs again after each crash.
+   */
   readonly config?: ConfigOf<NoInference<Module>>;
 }
 
@@ -46,6 +50,10 @@ export interface TestSystemOptions<Module>
    * An open connection, such as a database pool, makes the system wait while a fake is pending. Once such a
    * wait has expired, open connections do not make the system wait again for that invocation of the fake. Nor
    * do they for later invocations of the same fake, as long as the connections carry no data.
+   *
+   * The system does not wait for a timer that is longer than this, for an unreferenced socket or timer such as
+   * `AbortSignal.timeout`, or for a worker thread that already exists. Await such work in the test. The order in which real
+   * work completes is not deterministic.
    */
   readonly realWaitMs?: number;
 }
@@ -58,11 +66,22 @@ export interface ReplicatedTestSystemOptions<Module> extends TestSystemOptions<M
 
 /** The methods that a test system has in addition to those of an actor system. */
 export interface TestControls {
-  /** Returns the virtual time in milliseconds since 1970, which is also what `Date.now()` returns in a machine. */
+  /**
+   * Returns the virtual time in milliseconds since 1970, which is also what `Date.now()` returns in a machine.
+   *
+   * A reference to `Date` or `Date.now` that your code has saved earlier, as at the top of a module, returns real time.
+   */
   now(): number;
 
   /**
    * Moves virtual time forward, and resolves when the actors have done everything that became due.
+   *
+   * Periods in which nothing is due take no real time, except while an `ask` or a `request` is pending. So wait for days
+   * with `waitFor` or `output`. Awaiting the next event of `events()` moves virtual time too, without a timeout.
+   *
+   * The system works under a test runner's fake timers, but does not move them. If actors keep looping while no virtual time
+   * passes, calls reject with `SYNOD_SIMULATION_STUCK`. An example is a delay that fires more than 1,000 times at one
+   * instant.
    *
    * @example
    * await using system = await createTestSystem({ machines });
@@ -75,6 +94,9 @@ export interface TestControls {
   /**
    * Crashes all nodes together, restarts them from their disks, and resolves when the actors have resumed.
    * References and subscriptions stay valid, and pending calls complete after the restart.
+   *
+   * A simulated crash cannot kill running code. It aborts the code's signals, runs its cleanup functions, and ignores its
+   * results.
    *
    * @example
    * await using system = await createTestSystem({ machines });

@@ -28,6 +28,8 @@ const version = versionOfPackage();
  * Converts Synod's own files to CommonJS for Jest's default mode, which cannot load ES modules. The preset
  * configures this transformer. Use it directly if you cannot use the preset.
  *
+ * It must be the first entry of `transform`.
+ *
  * @example
  * ```js
  * // jest.config.js

@@ -6,9 +6,17 @@ import { checkedEncryption, type EncryptionOptions } from '../../../support/keyr
 
 /** Where and how an actor system uses PostgreSQL. All other options go to the `Client` of `pg`. */
 export interface PostgresOptions {
-  /** A URL such as `postgres://user:password@host:5432/database`. Defaults to the `PG*` environment variables. */
+  /**
+   * A URL such as `postgres://user:password@host:5432/database`. Defaults to the `PG*` environment variables.
+   *
+   * Encode a password in the URL with `encodeURIComponent`.
+   */
   readonly connectionString?: string | undefined;
-  /** The schema that holds the tables of this system. Defaults to `synod`. */
+  /**
+   * The schema that holds the tables of this system. Defaults to `synod`.
+   *
+   * Synod rejects a schema in which one of your tables has a name that Synod needs.
+   */
   readonly schema?: string | undefined;
   /**
    * The number of shards, which limits how many processes can share the actors. The maximum is 1,024. The number is
@@ -16,13 +24,32 @@ export interface PostgresOptions {
    * schema's number, or to 32 for a new schema.
    */
   readonly shards?: number | undefined;
-  /** How long the actors of a process that has died wait for their takeover. Defaults to 6,000 ms. */
+  /**
+   * How long the actors of a process that has died wait for their takeover. Defaults to 6,000 ms.
+   *
+   * The takeover can add up to a sixth of this time. A process that cannot renew its lease stops its actors before the lease
+   * expires, and warns with `SYNOD_LEASE_LOST`.
+   */
   readonly leaseMs?: number | undefined;
   /** Encrypts contexts, events, results, replies and errors before they reach the database. */
   readonly encryption?: EncryptionOptions | undefined;
-  /** Makes all processes maintain the table `actors` of the schema, until `synod postgres disable-actor-table` is run. */
+  /**
+   * Makes all processes maintain the table `actors` of the schema, until `synod postgres disable-actor-table` is run.
+   *
+   * A restore with this option turns the table on too. When a deploy changes an `attributes` function, Synod updates the
+   * rows in the background. An actor whose id contains U+0000 gets no row. Under row-level security, Synod's role needs a
+   * policy for all rows, unless it owns the table and the security is not forced.
+   *
+   * If PostgreSQL rejects an attribute, `attributes` is the JSON value `null`. If it rejects the state value, `value` is
+   * `NULL` too. If it rejects another column, the row is missing or outdated. `is_complete` stays true in each case, and
+   * Synod writes the whole row again when the actor's state, status or attributes next change.
+   */
   readonly actorTable?: boolean | undefined;
-  /** The password, or a function that returns it for each new connection, as short-lived tokens need. */
+  /**
+   * The password, or a function that returns it for each new connection, as short-lived tokens need.
+   *
+   * It overrides `PGPASSWORD`, but not a password in the URL.
+   */
   readonly password?: string | (() => string | Promise<string>) | undefined;
   readonly [option: string]: unknown;
 }

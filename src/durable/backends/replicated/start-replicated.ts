@@ -40,9 +40,24 @@ interface ReplicationOptions<Name extends ProtocolName> {
   /**
    * Divides the actors into this many partitions by id, and spreads them over the executors of all nodes. By
    * default, the leader runs all actors. Use about 16 for each executor, up to 1,024. It can change at any restart.
+   *
+   * While the nodes have different values, the leader's value applies, and a node without the option gets no partitions. An
+   * actor uses the `config`, `provide`, `inspect` and tracing of the node that runs it. `executors` in `system.status()`
+   * shows where the partitions are.
+   *
+   * The partitions of a lost follower pause for 2 s, or four times `electionTimeoutMs` if that is longer, and then move.
+   * Their actors still accept events meanwhile. When the leader changes, all actors restart, on the same nodes where
+   * possible.
    */
   readonly partitions?: number;
-  /** Overrides for the protocol's default limits and timeouts. */
+  /**
+   * Overrides for the protocol's default limits and timeouts.
+   *
+   * An election restarts all invoked promises, so nodes in one process have longer defaults than the protocol: `heartbeatMs`
+   * is 50, `electionTimeoutMs` 500, `electionSpreadMs` 250 and, for Raft, `quorumTimeoutMs` 1,000. Setting one keeps the
+   * others, except that the default of `heartbeatMs` is at most 30% of each timeout. For nodes in separate processes, see
+   * docs/protocols/hosts.md.
+   */
   readonly settings?: Partial<ProtocolSettings[Name]>;
 }
 

@@ -29,7 +29,11 @@ export interface CrashOptions {
   readonly crashPoint?: number;
   /** Rejects, before the first crash, a test that needs more runs than this. Defaults to 1,000. */
   readonly runsMax?: number;
-  /** Fails a run that takes longer than this in real time. Defaults to 10,000 ms, and may be `Infinity`. */
+  /**
+   * Fails a run that takes longer than this in real time. Defaults to 10,000 ms, and may be `Infinity`.
+   *
+   * Such a run may be waiting for an emitted event that the crash has lost.
+   */
   readonly runMsMax?: number;
 }
 
@@ -85,6 +89,9 @@ export function testCrashes<Module extends object>(
  * Runs a test without a crash, and then once for each of its crash points: before and after each flush to
  * disk, and between each side effect and the storing of its result. Every run gets a new system, which
  * recovers from its crash automatically, so the test needs no code for crashes.
+ *
+ * An action or a promise that runs again after the crash sees `Date` 1 ms ahead, which exposes idempotency keys that are
+ * built from the time.
  *
  * @param options The options of `createTestSystem`, or a function that returns them for each run.
  * @param test Must reset the state of its fakes, unless `options` creates them for each run.

@@ -41,6 +41,16 @@ const OPTIONS = required(
  * Runs a test many times, each time on a new system and in another order that production can produce. It varies the
  * order and the delays of calls from different callers, messages from different actors, promises and timers.
  *
+ * A timer that is due at the same instant as another input can come before or after it. Delayed inputs still arrive after
+ * the test has returned, and can fail the run then.
+ *
+ * Actors are not deadlocked while one of them has a pending message, promise, call or timer, or also waits for an actor
+ * outside the cycle. A stuck run can take `runMsMax` to detect, unless the test awaits a call that has a timeout. Start the
+ * real timers of your fakes within each run, because a run does not wait for earlier ones.
+ *
+ * A failed assertion that your code catches still fails the run if your code throws another error with the assertion as its
+ * `cause`.
+ *
  * @param options The options, or a function that returns them for each run.
  * @param test Must reset the state of its fakes, unless `options` creates them for each run.
  * @throws RaceFoundError at the first run in which the test, the invariant or an assertion in a fake fails, an actor fails

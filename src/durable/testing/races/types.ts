@@ -9,11 +9,28 @@ export type Snapshots<Module> = {
 
 /** Options for `testRaces`. */
 export interface RaceOptions<Module> extends Omit<TestSystemOptions<Module>, 'threads'> {
-  /** How many times the test runs. Defaults to 200. The last of several runs has the order of `createTestSystem`. */
+  /**
+   * How many times the test runs. Defaults to 200. The last of several runs has the order of `createTestSystem`.
+   *
+   * The first and the last run delay nothing. If only the last run fails, its report lists no inputs, and the error has no
+   * `traceFile`. Call `interleave()` wherever your fakes wait, so that an earlier run finds the order.
+   */
   readonly runs?: number;
-  /** The longest virtual time that a call, a message or a promise takes. Defaults to 1,000 ms. */
+  /**
+   * The longest virtual time that a call, a message or a promise takes, at most one day. Defaults to 1,000 ms. With 0, only
+   * the order varies. Callbacks, observables, subscriptions and queries such as `list` are not delayed, but `getSnapshot`
+   * is. The delays can exceed a `timeoutMs` that you set, but never the default timeout, which `testRaces` extends.
+   *
+   * Each attempt is delayed separately, so attempts can reach a fake closer together than their rate allows, or after they
+   * have timed out. A delayed fake gets its `input` as it was at the invocation, but sees the current value of any other
+   * variable.
+   */
   readonly delayMsMax?: number;
-  /** The most crashes in one run. Defaults to 0. */
+  /**
+   * The most crashes in one run. Defaults to 0.
+   *
+   * A crash can come between two macrosteps, or after an action has run and before its macrostep is stored.
+   */
   readonly crashesMax?: number;
   /**
    * Called after every transition of any actor. Fails the run if it throws or returns false.

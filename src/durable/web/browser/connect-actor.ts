@@ -42,6 +42,12 @@ const INITIAL: ConnectedSnapshot = {
  * Returns a started XState actor that mirrors an actor on a server, and forwards events to it. It reconnects until it is
  * stopped, the actor finishes or fails, or the server refuses it.
  *
+ * The function runs wherever `fetch` exists. States are typed only if the machine was created with `setup`.
+ *
+ * With a relative `url`, the connection is `connecting` during both server rendering and hydration, so the first render
+ * matches the server's HTML. If separately streamed `Suspense` boundaries show the same actor, connect in an effect.
+ * Otherwise, a snapshot can arrive before React has hydrated the last boundary.
+ *
  * @typeParam Handler The type of the result of `createHandler`. Import it with `import type`, so that its code stays on
  * the server.
  * @typeParam Name The name of the machine. The context has the type that the handler's `view` returns for it.

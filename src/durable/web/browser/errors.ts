@@ -3,7 +3,11 @@ import type { Failure } from '../protocol.ts';
 /** The error of a connected actor. Its `code` is listed in docs/errors.md. */
 export class ConnectedActorError extends Error {
   override readonly name = 'ConnectedActorError';
-  /** Identifies the kind of error, such as `SYNOD_UNAUTHORIZED`. Unlike the message, it is stable across releases. */
+  /**
+   * Identifies the kind of error, such as `SYNOD_UNAUTHORIZED`. Unlike the message, it is stable across releases.
+   *
+   * The code is `SYNOD_UNAUTHORIZED` for a 401, a 403 or a redirect to a login page.
+   */
   readonly code: string;
   /** The HTTP status, if the server has responded. */
   readonly status: number | undefined;

@@ -43,13 +43,23 @@ export interface CallOptions {
   /**
    * How long the call is repeated before it rejects with `SYNOD_TIMEOUT`. Defaults to 120,000 ms, and may be
    * `Infinity`.
+   *
+   * The client repeats a call after a network error, after 30 s without a response, and after the status 408, 429 or 5xx,
+   * except for `SYNOD_INTERNAL` and `SYNOD_RESULT_FORGOTTEN`. It pauses for up to 5 s between attempts. An event must
+   * therefore upload within 30 s, so send files through a route of your own.
    */
   readonly timeoutMs?: number | undefined;
   /** Rejects the call with `SYNOD_GIVEN_UP` when aborted. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** `connecting` lasts until the first snapshot arrives or the first attempt fails. `closed` is final. */
+/**
+ * `connecting` lasts until the first snapshot arrives or the first attempt fails. `closed` is final.
+ *
+ * A closed actor has the `status` `done` (also if it was deleted), `error` or `stopped`. If an `open` link fails silently,
+ * the client notices within a minute. A page that is frozen or in the back/forward cache holds no connection, and catches up
+ * later.
+ */
 export type ConnectionState = 'connecting' | 'open' | 'reconnecting' | 'closed';
 
 /** What a client sees of an actor. Until the first snapshot arrives, no state matches and the context is empty. */
@@ -79,7 +89,11 @@ export type ConnectedSnapshot<
   | { readonly status: 'error'; readonly error: ConnectedActorError }
 );
 
-/** A local XState actor that mirrors an actor on a server. Its `stop` disconnects, and does not affect that actor. */
+/**
+ * A local XState actor that mirrors an actor on a server. Its `stop` disconnects, and does not affect that actor.
+ *
+ * Calls that were made before `stop` continue. XState's `on` throws, so read emitted events with `events`.
+ */
 export interface ConnectedActor<
   Machine extends AnyStateMachine = AnyStateMachine,
   View = ContextFrom<Machine>,
@@ -87,6 +101,8 @@ export interface ConnectedActor<
   /**
    * Sends an event, and resolves when the server has stored it. The call is repeated across outages, and takes effect
    * once. It begins when the earlier calls to `send` have ended, so their events arrive first.
+   *
+   * A rejected event may also have taken effect if one attempt lost its response, and the server rejected the next.
    *
    * @throws ConnectedActorError if the server rejects the call, or with `SYNOD_TIMEOUT` after `timeoutMs`. After
    * a timeout or an abort, the event may still take effect.
@@ -101,6 +117,9 @@ export interface ConnectedActor<
   /**
    * Like `send`, but resolves with the value that the machine passes to `reply`. Later calls do not wait for it. The
    * result has the type that the event declares with `Reply`.
+   *
+   * The actor has processed the event if the call rejects with `SYNOD_REQUEST_REJECTED`, and may have with
+   * `SYNOD_RESULT_FORGOTTEN` or `SYNOD_INTERNAL`.
    *
    * @typeParam _Skip Makes a call with one type argument, such as `request<any>`, select the next overload.
    * @throws ConnectedActorError with `SYNOD_REQUEST_REJECTED` if the machine calls `replyWithError`, and as for `send`.
@@ -137,6 +156,9 @@ export interface ConnectedActor<
   /**
    * Yields the emitted events that follow `after`, and then each new one. It reconnects without skipping or repeating an
    * offset, and ends when the actor has finished or this reference is stopped.
+   *
+   * The handler must list the machine in `publicEvents`. While 1 MB of events is waiting for your code to read it, the
+   * client pauses the subscription.
    *
    * @throws ConnectedActorError with `SYNOD_EVENTS_GONE` if the next event is no longer kept, with
    * `SYNOD_GIVEN_UP` if the signal is aborted, and if the server rejects the stream.

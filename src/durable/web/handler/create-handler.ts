@@ -29,6 +29,8 @@ const REPLACEMENT_MS = 500;
  * Returns a function that serves the actors of a system to untrusted clients, such as `connectActor` from
  * `synod/browser`. The function never rejects: every error becomes a response.
  *
+ * On PostgreSQL, every process can serve every actor, so the handler needs no sticky sessions.
+ *
  * @throws BadOptionError if an option is invalid, or `authorize` is missing.
  *
  * @example

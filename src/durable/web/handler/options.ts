@@ -89,8 +89,16 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
   /** The path at which the handler is mounted, such as `/api/actors`. Defaults to `/`. */
   readonly basePath?: string;
   /**
-   * Decides every call. Only `true` and the result of `allow` allow it. A `Response` with a status of 400 or above is
-   * sent as the refusal. If the function throws, the client repeats the call.
+   * Decides every call. Only `true` and the result of `allow` allow it. The function may call `system.start`, because
+   * starting an existing actor changes nothing. The client gets these responses:
+   *
+   * - A `Response` with a status of 400 or above, whether the function returns or throws it. A multiplexed stream passes on
+   *   only its status.
+   * - 403 for any other result, and if the function throws because another actor, such as a session, is missing or has
+   *   ended.
+   * - The error's code, if the function throws a Synod error about the requested actor, or `SYNOD_CLOSED`.
+   * - 500 if the function throws `SYNOD_BAD_OPTION`.
+   * - 503 if the function throws another error, or takes more than 25 s. The client then repeats the call.
    */
   readonly authorize: (call: ActorCall<Module>) => Decision | Promise<Decision>;
   /**
@@ -100,6 +108,12 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
    * When a page connects or stops an actor, its client reopens the shared stream after 30 ms. The client postpones
    * reopening while a subscription on the stream is waiting for its first message. If that message has not arrived one
    * second after the stream was opened, the client opens a second connection for the newly connected actors.
+   *
+   * Up to 1,000 subscriptions share a stream. Reopening authorizes them all again, and loses no emitted event. But the page
+   * can miss a snapshot that exists only during the gap, and does not notice if an actor is deleted and started again then.
+   *
+   * Without this option, each page keeps up to four streams open, so two visible pages can still use up the browser's
+   * connections. That limit does not apply to a page that was loaded from the handler's origin over HTTP/2 or later.
    */
   readonly multiplex?: boolean;
   /** The machines whose actors a client may cancel, if `authorize` allows the action `cancel`. Defaults to none. */
