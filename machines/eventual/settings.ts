@@ -5,13 +5,16 @@ import type { PaceSettings } from '../shared/write-pace.ts';
 export interface EventualSettings extends PaceSettings {
   /** Interval between the hello messages that a server sends to all other servers, in ms. */
   readonly helloMs: number;
-  /** A server stops being a neighbour after it has been silent for this long, in ms. */
+  /**
+   * A server stops being a neighbour after it has been silent for this long, in ms. It waits for at least three hello
+   * intervals.
+   */
   readonly neighbourTimeoutMs: number;
   /** Interval at which a router advertises its link state again, in ms. */
   readonly linkStateRefreshMs: number;
   /** A link state expires if it is not refreshed for this long, in ms. */
   readonly linkStateTimeoutMs: number;
-  /** Maximum number of hops that a message may travel. */
+  /** Maximum number of hops that a message may travel. Writes reach more distant servers by anti-entropy. */
   readonly hopsMax: number;
   /**
    * Interval between gossip rounds, in ms. A server fetches writes that it lacks in two consecutive rounds.
@@ -51,7 +54,10 @@ export interface EventualSettings extends PaceSettings {
    * Initial delay before an anti-entropy request is retried, in ms. Further retries back off exponentially.
    */
   readonly syncRetryMs: number;
-  /** Maximum time for which a server keeps an anti-entropy transfer while the other server is unreachable, in ms. */
+  /**
+   * Maximum time for which a server keeps an anti-entropy transfer while the other server is unreachable, in ms. On a slow
+   * link, it must exceed the time that one piece takes.
+   */
   readonly syncIdleMs: number;
   /** Interval at which tombstones are collected, in ms. */
   readonly collectMs: number;

@@ -17,6 +17,12 @@ import {
 /**
  * Limits and timeouts for Paxos Commit. They extend the two-phase commit settings with settings for elections
  * and acceptors. Paxos Commit always uses presumed abort.
+ *
+ * `slotsRecalled` matters when a client resends a commit after the leader has changed. If the acceptors have discarded the
+ * slots of that transaction, the client receives `SYNOD_UNKNOWN_OUTCOME`.
+ *
+ * Each election uses up to 32 slots, so the acceptors can reach `acceptedSlotsMax` if several followers are down, or if many
+ * elections fail in a row. The leader then responds to no client until those followers return.
  */
 export interface PaxosCommitSettings
   extends TwoPhaseCommitSettings,

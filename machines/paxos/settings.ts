@@ -5,7 +5,10 @@ import { LOG_RULES, type PendingSettings, type ReplicaSettings } from '../replic
 export interface PaxosSettings extends ReplicaSettings, PendingSettings {
   /** Interval between the active leader's heartbeats. */
   readonly heartbeatMs: number;
-  /** Election timeout: a node suspects a leader that has sent nothing for this long. */
+  /**
+   * Election timeout: a node suspects a leader that has sent nothing for this long. If the leader's thread exits or its
+   * connection closes, the node suspects it immediately.
+   */
   readonly electionTimeoutMs: number;
   /**
    * Maximum random delay added to the election timeout. While the node keeps failing to become or remain the

@@ -7,7 +7,8 @@ export interface RaftSettings extends ReplicaSettings, PendingSettings {
   readonly heartbeatMs: number;
   /**
    * Election timeout. After this long without contact with a leader, a server may start an election and vote
-   * for other candidates.
+   * for other candidates. If the leader's thread exits or its connection closes, a server does not wait this long, unless
+   * `reads` is `lease`.
    */
   readonly electionTimeoutMs: number;
   /** Maximum random delay added to the election timeout. */

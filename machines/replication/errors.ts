@@ -36,7 +36,7 @@ export class AbsentApplicationError extends SynodError {
 }
 
 export const REPLICAS_DIFFER = 'SYNOD_REPLICAS_DIFFER';
-const HOW_TO_REBUILD = '(docs/errors.md#rebuild-a-node-whose-data-differs)';
+const HOW_TO_REBUILD = '(docs/protocols/applications.md#replicas-that-differ)';
 
 export type DifferingNode = readonly [node: string, version: string | undefined];
 

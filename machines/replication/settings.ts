@@ -36,11 +36,15 @@ export interface ReplicaSettings {
   readonly snapshotIdleMs: number;
   /** Maximum number of queries waiting at a replica. */
   readonly queriesMax: number;
-  /** The minimum time for which the cluster keeps the idempotency key of an operation. The leader's value applies. */
+  /**
+   * The minimum time for which the cluster keeps the idempotency key of an operation. The leader's value applies. A change
+   * affects only new keys.
+   */
   readonly idempotencyKeysMs: number;
   /**
    * An application rejects new idempotency keys while its keys and their results have this size. The leader's value
-   * applies.
+   * applies. A key counts for 200 bytes plus its result, and an error's message for 1,000 bytes. At the limit, repetitions
+   * and calls without a key still work.
    */
   readonly idempotencyBytesMax: number;
   /**
@@ -59,7 +63,10 @@ export interface ReplicaSettings {
 
 /** Limits on the commands queued at a leader. */
 export interface PendingSettings {
-  /** Maximum size of the commands queued at the leader for a slot. Further commands are rejected. */
+  /**
+   * Maximum size of the commands queued at the leader for a slot. Further commands are rejected. Clients retry them. So that
+   * a busy client cannot starve the others, up to 64 clients may each exceed the limit by one message of up to 64 KiB.
+   */
   readonly pendingBytesMax: number;
   /** Maximum size of the commands in one slot. A single larger chunk gets a slot of its own. */
   readonly slotBytesMax: number;

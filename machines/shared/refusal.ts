@@ -30,7 +30,15 @@ const CALLER_FRAME = /^\s+at (OperationState\.run|Applications\.query|answerTo) 
 const sharedFrames = new Map<string, string>();
 const SHARED_FRAMES_MAX = 256;
 
-/** The error with which an application has deliberately rejected an operation or a query. */
+/**
+ * The error with which an application has deliberately rejected an operation or a query. An error counts as a bug instead if
+ * its `data` is not plain data of up to about 64 KiB, or if it comes from Node.js. Synod recognizes those errors by an
+ * `errno`, or by a code that starts with `ERR_`, so do not use that prefix.
+ *
+ * After a rejection or a bug, the `code` of the `RefusedError` is `SYNOD_OPERATION_FAILED` or `SYNOD_QUERY_FAILED`, unless
+ * the thrown code starts with `SYNOD_`. A response that is repeated after a restart, or for an idempotency key, lacks the
+ * stack of a bug.
+ */
 export interface Rejection {
   /** The `code` of the error that the application threw, such as `OUT_OF_STOCK`. */
   readonly code: string;

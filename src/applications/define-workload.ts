@@ -54,7 +54,8 @@ const DEFINITION = required(
 
 /**
  * Describes how to exercise an application, and what must hold in its state. Export the result under any name, and pass the
- * module to `synod simulate`, `synod search` or `synod bench` with `--application`, or to `checkApplication`.
+ * module to `synod simulate`, `synod search` or `synod bench` with `--application`, or to `checkApplication`. In a
+ * benchmark, a call that the application rejects with a `code` counts as completed.
  *
  * @throws BadOptionError if an argument is invalid.
  * @example

@@ -24,7 +24,7 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /**
    * The maximum number of operations in flight. Further calls fail with `SYNOD_OVERLOADED`. Defaults to
-   * 65,536.
+   * 65,536. Queries do not count.
    */
   readonly inFlightMax?: number;
 }
@@ -35,13 +35,18 @@ export interface ExecuteOptions {
   readonly timeoutMs?: number;
   /**
    * Aborting it rejects the call with `SYNOD_GIVEN_UP`. An operation that has not been sent yet never takes effect. One
-   * that has been sent still takes effect, as after a timeout.
+   * that has been sent still takes effect, as after a timeout. It counts towards `inFlightMax` until the cluster responds. A
+   * client normally sends an operation in the current turn of the event loop. `error.cause` is the reason of the signal.
    */
   readonly signal?: AbortSignal | undefined;
   /**
    * Makes the call safe to repeat from any client: the application applies one operation for each key, and repetitions
    * get its result or its error, for the setting `idempotencyKeysMs` (24 hours by default). The key has 1 to 512 bytes in
-   * UTF-8. A different operation with the same key is rejected with `SYNOD_IDEMPOTENCY_CONFLICT`.
+   * UTF-8. A different operation with the same key is rejected with `SYNOD_IDEMPOTENCY_CONFLICT`. Operations are compared by
+   * value, ignoring the order of properties and those that are undefined.
+   *
+   * A repetition does not extend the key's lifetime. A key can be kept longer, so never reuse one on purpose. If the result
+   * exceeds 15 MiB, repetitions reject with `SYNOD_RESULT_TOO_LARGE`.
    */
   readonly idempotencyKey?: string | undefined;
 }

@@ -301,9 +301,11 @@ export class Client extends BaseClient {
   /**
    * Yields the entries of an application's state whose keys start with `prefix`, and then every change to them, in order. The
    * watch continues across failovers, and has no timeout. If it cannot deliver some changes, it yields the entries again.
-   * It ends when the client closes.
+   * It ends when the client closes. An open watch contacts the nodes every second, so a simulation skips no idle time
+   * meanwhile.
    *
    * @throws GivenUpError from the iterator, if `options.signal` is aborted.
+   * @throws SynodError with the code `SYNOD_REPLICAS_DIFFER` from the iterator, if no majority agrees on the data.
    * @example
    * ```ts
    * const client = await cluster.client();

@@ -60,7 +60,8 @@ export interface NodeGroupOptions extends ClusterEvents {
   /**
    * Maximum number of consecutive automatic restarts of a failed node. Defaults to 20, and 0 disables restarts.
    * The delay starts at 50 ms and doubles each time, up to 5 s. A node is never restarted automatically after
-   * `crash`.
+   * `crash`. Failures that are caused by a full disk do not count, and the delay returns to 50 ms after ten seconds without
+   * a failure.
    */
   readonly restartsMax?: number;
 }
@@ -285,7 +286,7 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /**
    * Ends a node's thread with an error, as a bug would. Unlike after {@link crash}, the node's watchdog restarts
-   * it. Resolves when the node is running again, or when `restartsMax` leaves it down.
+   * it. Resolves when the node is running again, or when `restartsMax` leaves it down. It is not available in a simulation.
    * @throws NoSuchNodeError if the node does not exist, or NodeDownError if it is not running.
    */
   fail(node: number): Promise<void> {
@@ -460,6 +461,9 @@ export abstract class NodeGroup implements AsyncDisposable {
    *
    * A few calls do not fail. `whenUp` and a client's `idle` resolve, because they only wait. A client's
    * `follow` or `moveTo` that is in progress also resolves. `transaction.abort()` still works.
+   *
+   * With `raft` and `paxos`, each node first saves the results of all committed operations, so that the next start applies
+   * none of them again. The cluster waits up to 5 s for that. The partial file of an unfinished backup is deleted.
    */
   async close(): Promise<void> {
     // Later calls wait for the close to finish. Only the first call throws if it fails.

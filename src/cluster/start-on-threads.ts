@@ -29,7 +29,7 @@ export interface ThreadOptions {
   readonly dataDir?: string;
   /**
    * Maximum size of each node's journal on disk, in bytes. The same limit applies to each node's store.
-   * Defaults to 64 GiB.
+   * Defaults to 64 GiB. A file can exceed the limit by the previous copies of recently overwritten records.
    *
    * A node keeps recent changes in its journal until it writes them to its store, and these changes could
    * fill a small journal. So below 1 GiB, the default `settings` change. `paxos` and `raft` limit their log
@@ -37,7 +37,10 @@ export interface ThreadOptions {
    * unwritten, and do not postpone the write under heavy load.
    */
   readonly journalBytesMax?: number;
-  /** Maximum heap size of each node, in megabytes. Defaults to the limit of Node.js. */
+  /**
+   * Maximum heap size of each node, in megabytes. Defaults to the limit of Node.js. Synod sets no V8 flags in your process,
+   * so this does not limit your main thread.
+   */
   readonly memoryMbMax?: number;
   /**
    * How long a node's thread may spend waiting or computing while it loads the application module, in

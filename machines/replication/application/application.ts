@@ -16,7 +16,7 @@ export interface ReadableState {
    * The first scan after many deletes has to step over the deleted keys. The replica then remembers that this
    * range of keys is empty, and later scans skip it. Each replica remembers up to 256 such ranges per
    * application. The first scan after many writes sorts some of the written keys, which can take a few
-   * milliseconds.
+   * milliseconds. Otherwise, a scan costs one lookup, plus time proportional to the number of entries that it yields.
    */
   scan(prefix: string, from?: string): IterableIterator<readonly [key: string, value: unknown]>;
 }
@@ -25,7 +25,9 @@ export interface ReadableState {
 export interface ApplicationState extends ReadableState {
   /**
    * The position of this operation among those that the application has applied, counted from 1. It is the same on
-   * every node, so it can serve as a revision or a fencing token. An operation that throws uses up no position.
+   * every node, so it can serve as a revision or a fencing token. An operation that throws uses up no position. Each
+   * application counts by itself, so this is not a position in the log. It continues across restarts, snapshots and
+   * upgrades, but a restore sets it back.
    */
   readonly position: number;
   /**
@@ -57,6 +59,16 @@ export interface ApplicationState extends ReadableState {
  * of memory. To estimate the memory, Synod counts 8 bytes per number and 32 bytes per array or object. Holes
  * in an array count as items. An object that occurs several times in the data is counted each time.
  *
+ * Plain data can be nested up to 1,000 levels deep, and cannot have a field named `__proto__` or contain a promise. `apply`
+ * and `query` receive copies, in which `-0` is `0`, so mutating their input or a value from `state` affects nothing else.
+ *
+ * The response to a query can also contain dates, 64-bit bigints and class instances. For an instance, Synod sends the
+ * result of its `toJSON()`, or else its fields. A `Set`, a `Map`, or an instance with getters or private fields and no
+ * `toJSON`, fails the query.
+ *
+ * If `apply` or `query` leaves a rejected promise unhandled, the node keeps running and warns with `SYNOD_UNCAUGHT`. In a
+ * simulated cluster, the unhandled rejection reaches your program.
+ *
  * @example
  * export const counters: Application<string, number, string, number> = {
  *   name: 'counters',
@@ -82,6 +94,9 @@ export interface Application<Operation = unknown, Result = unknown, Query = unkn
   /**
    * The complete application that this version replaces, for a rolling deploy. The nodes keep running it until every member
    * has the new version, and then all switch at the same log position.
+   *
+   * The old code may have no `version`. If you spread the old application into the new one, set `module` too: a start fails
+   * with `SYNOD_BAD_OPTION` if that module exports other versions than those of the object that you pass.
    */
   readonly previous?: Application | undefined;
   /** Makes the leader add its time to each operation, for `state.elapsedMs`. */

@@ -10,7 +10,7 @@ export interface Chatroom extends AsyncDisposable {
   /**
    * Sends a message, and resolves with its slot once it is committed. There is no timeout: without a
    * majority, the call waits until one is available. A member's messages are appended exactly once, in call
-   * order.
+   * order. A message can have up to 64 KiB.
    */
   send(text: string): Promise<number>;
   /** Leaves the next `count` slots of the log empty, and resolves with the first of them. */
@@ -31,7 +31,7 @@ export interface Chatroom extends AsyncDisposable {
 }
 
 /**
- * Joins the chat room of a cluster that runs the `chatroom` application.
+ * Joins the chat room of a cluster that runs the `chatroom` application. The name of the `sender` can have up to 512 bytes.
  *
  * @example
  * ```ts

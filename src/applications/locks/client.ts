@@ -17,9 +17,18 @@ import { Lease, sleep } from './lease.ts';
 export interface LockOptions<Value = unknown> {
   /** Plain data of up to 16 KiB that others see while you hold the lock, such as your address. */
   readonly value?: Value;
-  /** How long the lock outlasts a holder that has died or is cut off. Defaults to 10,000 ms, and is at least 500 ms. */
+  /**
+   * How long the lock outlasts a holder that has died or is cut off. Defaults to 10,000 ms. It can be from 500 ms to 24
+   * hours. If the leader has died too, the lock passes on after this time plus an election.
+   *
+   * The client renews the lease four times in each `leaseMs`, so the lock normally survives an outage of up to 65% of it. A
+   * waiter that is cut off for longer than `leaseMs` goes to the end of the queue.
+   */
   readonly leaseMs?: number;
-  /** Aborting it ends the wait for the lock. With `whileHolding`, it also stops the task. */
+  /**
+   * Aborting it ends the wait for the lock. With `whileHolding`, it also stops the task. The task keeps the lock until it
+   * has ended. The signal has no effect on a lock that `acquire` has returned.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -28,7 +37,10 @@ export interface HeldLock {
   readonly name: string;
   /** Is higher than the token of every earlier holder. Send it with your writes, and let their receiver reject lower ones. */
   readonly token: number;
-  /** Is aborted before the cluster grants the lock to another holder. */
+  /**
+   * Is aborted before the cluster grants the lock to another holder. The reason has the code `SYNOD_LOCK_LOST`, or
+   * `SYNOD_CLOSED` if the client or its cluster is closing.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -40,7 +52,12 @@ export interface Lock extends HeldLock, AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** The locks of a cluster. Create them with {@link openLocks}. */
+/**
+ * The locks of a cluster. Create them with {@link openLocks}. A name has 1 to 512 bytes.
+ *
+ * A closing client waits up to 1 s for the task of `whileHolding`, and as long for a release. If either takes longer, the
+ * lock passes on when its lease expires.
+ */
 export interface Locks<Value = unknown> {
   /**
    * Waits for a lock, without a timeout. Waiters get it in the order of their requests. A lock is not reentrant.

@@ -102,6 +102,10 @@ export class EventualClient extends BaseClient {
   /**
    * Returns the value of a key, or undefined if it has none.
    *
+   * If the only server that had a delete loses its disk, a session that has read the key after the removal of its tombstone
+   * gets a `DependencyError` for that key, until the key is written again. If the session has read more than 4,096 keys,
+   * this can also affect the other keys that it read before the last 4,096.
+   *
    * @throws DependencyError if the server lacks any write, to any key, that this session has read or made.
    * Retry later, or move back to the previous server.
    * @throws UnreachableError if the client has no server or its server is down.

@@ -13,11 +13,16 @@ export interface WatchSnapshot<Value> {
   readonly entries: Map<string, Value>;
   /** The entries reflect the application's operations up to this position. */
   readonly position: number;
-  /** True for every snapshot but the first: the watch may have skipped changes. */
+  /**
+   * True for every snapshot but the first: the watch may have skipped changes. That happens if more than 32 MiB of changes
+   * were unread or missed, where a change counts for 100 bytes plus its key and value. It also happens if the client has
+   * reached no node for 30 s, if a node's data has turned out to differ, and after a restart of all nodes or a restore.
+   * After a restore, the positions can be lower than before.
+   */
   readonly hasSkipped: boolean;
 }
 
-/** An operation has set a key. All changes of one operation have its `state.position`. */
+/** An operation has set a key, even if to the same value. All changes of one operation have its `state.position`. */
 export interface WatchPut<Value> {
   readonly type: 'put';
   readonly key: string;
@@ -25,7 +30,7 @@ export interface WatchPut<Value> {
   readonly position: number;
 }
 
-/** An operation has deleted a key. */
+/** An operation has deleted a key, even if it had no value. */
 export interface WatchDelete {
   readonly type: 'delete';
   readonly key: string;

@@ -65,7 +65,9 @@ export interface CheckApplicationOptions extends CheckProtocolOptions {
 }
 
 /**
- * Runs the experiments of `synod simulate --application` on this thread, for use in any test runner.
+ * Runs the experiments of `synod simulate --application` on this thread, for use in any test runner. An operation counts as
+ * not deterministic if it uses `Math.random`, `Date`, `Temporal.Now`, `performance.now` or `process.hrtime`, even for a log
+ * line. The experiments usually outlast a test runner's default timeout.
  *
  * @param module The URL or path of a module that exports a result of `defineWorkload`.
  * @throws Violation for the first seed in which `apply` is not deterministic, has a bug, or breaks an invariant.

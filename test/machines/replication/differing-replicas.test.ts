@@ -44,7 +44,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
         expect([await test.read(red, odd), await test.read(green, odd)]).to.deep.equal([DIFFER, DIFFER]);
         const error = await rejectionOf(test.drive(test.client.follow(red, null, 100, odd)));
         expect(error.message).to.include(`Node ${odd} differs from the majority`);
-        expect(error.message).to.include('docs/errors.md#rebuild-a-node-whose-data-differs');
+        expect(error.message).to.include('docs/protocols/applications.md#replicas-that-differ');
         expect(test.warnings).to.include(error.message);
       });
 
