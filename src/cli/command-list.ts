@@ -1,7 +1,9 @@
+import { join } from 'node:path';
 import type { Command } from 'commander';
+import { folderOfPackage } from '../support/version.ts';
 
 export interface ListedCommand {
-  /** The command's line in `synod --help`. A command that only Synod itself starts has none. */
+  /** The command's line in `synod --help`. The commands for files share a line, and one that only Synod starts has none. */
   readonly summary?: string;
   /** The lines with which the command's help ends. A test runs them. */
   readonly example: readonly string[];
@@ -45,7 +47,6 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
       load: async () => (await import('./commands/explore-command.ts')).exploreCommand,
     },
     replay: {
-      summary: 'Run a recorded simulation again',
       example: [
         'npx synod simulate --protocol raft --seed 1 --trace run.jsonl',
         'npx synod replay run.jsonl',
@@ -53,7 +54,6 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
       load: async () => (await import('./commands/replay-command.ts')).replayCommand,
     },
     export: {
-      summary: 'Convert a trace for ShiViz, Perfetto or Mermaid',
       example: [
         'npx synod simulate --protocol raft --seed 1 --trace run.jsonl',
         'npx synod export --format chrome run.jsonl > run.json',
@@ -61,7 +61,6 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
       load: async () => (await import('./commands/export-command.ts')).exportCommand,
     },
     verify: {
-      summary: 'Check a recorded history for consistency',
       example: [
         "echo '{:process 0, :type :invoke, :f :write, :value 1}' > history.edn",
         "echo '{:process 0, :type :ok, :f :write, :value 1}' >> history.edn",
@@ -77,7 +76,6 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ListedCommand>>>> 
       load: async () => (await import('./commands/bench-command.ts')).benchCommand,
     },
     generate: {
-      summary: 'Write a long scenario for the eventual store',
       example: ['npx synod generate > long.test'],
       load: async () => (await import('./commands/generate-command.ts')).generateCommand,
     },
@@ -176,8 +174,15 @@ export function overview(): string {
       .filter(([, { summary }]) => summary !== undefined)
       .map(
         ([name, { summary }], index) =>
-          `${(index === 0 ? group : '').padEnd(13)}  ${name.padEnd(9)}  ${summary}\n`,
+          `${(index === 0 ? group : '').padEnd(13)}  ${name.padEnd(9)}  ${summary}`,
       ),
   );
-  return `Usage: synod COMMAND [options]  |  synod COMMAND --help  |  synod --version\n${rows.join('')}`;
+  return [
+    'Synod runs, tests and shows replicated systems and durable actors.',
+    'Begin with `synod start` for a cluster, or `synod init FOLDER` for a project.',
+    'Usage: synod COMMAND [options]  |  synod COMMAND --help  |  synod --version',
+    ...rows,
+    'Use files      replay or export a trace, verify a history, generate a script',
+    `The manual begins at ${join(folderOfPackage(), 'README.md')}\n`,
+  ].join('\n');
 }

@@ -1,11 +1,11 @@
 import { closeSync, lstatSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { dirname, join, resolve, sep } from 'node:path';
 import { Command } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import { plainText, shellQuoted } from '../../support/text.ts';
+import { folderOfPackage } from '../../support/version.ts';
 import { writeOut } from '../output/streams.ts';
 
 type Entries = Readonly<Record<string, string>>;
@@ -18,7 +18,7 @@ interface Manifest {
   readonly devDependencies?: Entries;
 }
 
-const PACKAGE = dirname(createRequire(import.meta.url).resolve('synod/package.json'));
+const PACKAGE = folderOfPackage();
 const TEMPLATE = join(PACKAGE, 'examples/starter');
 const COPIED = ['machines.ts', 'machines.test.ts', 'server.ts', 'shop.ts', 'tsconfig.json'];
 /** The template cannot contain this file, because npm never packs a `.gitignore`. */

@@ -21,14 +21,20 @@ const SYNOD = [process.execPath, fileURLToPath(new URL('dist/src/cli/main.js', R
 describe('the help of the command line', () => {
   const server = usePostgres();
 
-  it('has one line for each command that users start, on a screen of 80 by 24', async () => {
+  it('names each command that users start, on a screen of 80 by 24', async () => {
     using workplace = new Workplace();
     const lines = (await workplace.run(['--help'])).stdout.trimEnd().split('\n');
     expect(lines.length).to.be.below(24);
-    expect(lines.filter((line) => line.length > 80)).to.deep.equal([]);
-    expect(lines.slice(1).map((line) => line.split(/ {2,}/)[1])).to.deep.equal(
-      Object.keys(COMMANDS).filter((name) => name !== 'watchdog'),
-    );
+    expect(lines.slice(0, -1).filter((line) => line.length > 80)).to.deep.equal([]);
+    const listed = lines.slice(3, -1).flatMap((line) => line.split(/ {2,}/)[1]!.split(' '));
+    expect(Object.keys(COMMANDS).filter((name) => !listed.includes(name))).to.deep.equal(['watchdog']);
+  });
+
+  it('says where to begin, and where the manual is', async () => {
+    using workplace = new Workplace();
+    const { stdout } = await workplace.run(['--help']);
+    expect(stdout).to.match(/^Begin with `synod start` .* `synod init FOLDER`/m);
+    expect(stdout).to.include(fileURLToPath(new URL('README.md', ROOT)));
   });
 
   it('ends with an example that runs, for each command', async function () {
