@@ -22,7 +22,7 @@ export interface QueueDescription {
   /** Set while `count` of the waiting jobs cannot start on any worker. */
   readonly blocked?: {
     readonly count: number;
-    readonly code: 'SYNOD_NO_WORKER' | 'SYNOD_UPGRADE_PENDING';
+    readonly code: 'SYNOD_NO_WORKER';
     readonly message: string;
   };
   /** The part of the limits that `set` has overridden, if any. */
