@@ -119,6 +119,9 @@ export interface ActorSettings extends CallerSettings {
    *   actor stays in memory if its next timer is due within `idleMs`.
    * - Actors that wait in a queue, beyond the first 5% of this number. Each evicted actor keeps a small entry
    *   in its queue.
+   *
+   * If the recipients of an actor's events do not all fit, the rest wait on disk until there is room. A call from the
+   * application never waits for room. After every 10 s without room for a waiting actor, Synod doubles the limit.
    */
   readonly inMemoryMax?: number;
   /**

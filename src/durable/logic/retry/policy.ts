@@ -45,6 +45,13 @@ export interface RetryOptions<Input = unknown> {
    * With 0, a close or a move counts too, so an attempt starts at most once, except after a `retry` or a restore. With
    * a bound, each attempt waits until its start is stored. Defaults to `Infinity`. Under plain XState, it has no
    * effect.
+   *
+   * Interruptions add up over all attempts. A crash just after the start was stored counts, although the code has not
+   * run. Without a bound, the start is stored only after a second, so the counts can miss an earlier interruption. A
+   * paused actor shows its interruption only after it is resumed.
+   *
+   * If a cancellation is already queued, the actor is cancelled instead of failing, and the step's outcome is `unknown`.
+   * After `retry({ skip: true })`, a statechart stays in its state without the invocation, so send it an event.
    */
   readonly interruptionsMax?: number | undefined;
   /**
@@ -79,6 +86,8 @@ export interface RetryOptions<Input = unknown> {
    *
    * If the function throws, the invocation fails with that error. If it returns neither a string nor a number, the
    * invocation fails with `SYNOD_BAD_OPTION`. In both cases, no attempt starts.
+   *
+   * On PostgreSQL, the process that owns the job calls the function. While its thread is blocked, its new jobs do not start.
    */
   readonly key?: ((args: { readonly input: Input }) => string | number) | undefined;
   /** Limits the attempts of all keys together. Among equal priorities, the keys take turns. */
