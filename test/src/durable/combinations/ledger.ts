@@ -158,6 +158,10 @@ export class Ledger {
     const isHit = this.isolated.has(node);
     const attempt: Attempt = { run: call.run, node, state: 'running', isHit };
     if (!isHit) this.#checkAttempt(call, context, attempt);
+    // A result that cannot be stored also fails the callers. A retry repeats the attempts that their failure has aborted.
+    context.signal.addEventListener('abort', () => {
+      attempt.isHit ||= this.unstorableRuns.values().some((run) => this.lineageOf(run).includes(call.run));
+    });
     try {
       await work();
     } finally {
