@@ -82,8 +82,8 @@ export class ResultForgottenError extends SynodError {
     super(
       'SYNOD_RESULT_FORGOTTEN',
       `${what} was applied, but its result was lost in transit and is no longer cached: results in flight exceeded ` +
-        '4 MiB for this client or 32 MiB for all clients, or a new leader lacked the application. ' +
-        'Read the current state, and keep fewer results in flight',
+        '4 MiB for this client or 32 MiB for all clients, a new leader lacked the application, or its ' +
+        'replicas turned out to differ. Read the current state, and keep fewer results in flight',
     );
   }
 }
