@@ -37,6 +37,11 @@ export async function runScenario(
   if (violations.length > 0) throw new Violation(violations[0]!.split(':')[0]!, violations.join('\n'));
 }
 
+/** Returns whether a retry was rejected because a callee could not store a result. */
+function isUnstored(refusal: CodedError | undefined): boolean {
+  return refusal?.code === 'SYNOD_ACTOR_FAILED' && refusal.message.includes('cannot be saved');
+}
+
 /** Runs a scenario, repairs all that it has broken, and checks how each run has ended. */
 class Trial {
   readonly #deployment: Deployment;
@@ -143,9 +148,7 @@ class Trial {
 
   /** The caller of a run that could not store a result can be retried only after that run has finished. */
   async #retryWaitersOfUnstored(refusals: Map<string, CodedError | undefined>): Promise<void> {
-    const waiters = [...refusals].filter(
-      ([, refusal]) => refusal?.code === 'SYNOD_ACTOR_FAILED' && refusal.message.includes('cannot be saved'),
-    );
+    const waiters = [...refusals].filter(([, refusal]) => isUnstored(refusal));
     const depthOf = (id: string): number => this.#ledger.lineageOf(id).length;
     for (const [id] of waiters.sort(([one], [other]) => depthOf(other) - depthOf(one))) {
       await this.#finish();
@@ -179,6 +182,8 @@ class Trial {
     if (refusal?.code === 'SYNOD_CANNOT_RETRY')
       ledger.check(hasLostCallee, 'a retry is refused for a reason', details);
     else if (status !== 'error') ledger.check(false, 'every run ends', details);
+    else if (hasLostCallee && isUnstored(refusal))
+      ledger.check(!(await this.#refusalOf('skip', id)), 'a skip replaces a deleted callee', details);
     else if (`${error}`.includes(FAULT)) ledger.check(false, 'one retry repairs all', details);
     else if (LOST_CALLEES.test(code))
       ledger.check(hasLostCallee, 'only an operator removes a needed callee', details);
