@@ -26,8 +26,11 @@ describe('the help of the command line', () => {
     const lines = (await workplace.run(['--help'])).stdout.trimEnd().split('\n');
     expect(lines.length).to.be.below(24);
     expect(lines.slice(0, -1).filter((line) => line.length > 80)).to.deep.equal([]);
-    const listed = lines.slice(3, -1).flatMap((line) => line.split(/ {2,}/)[1]!.split(' '));
-    expect(Object.keys(COMMANDS).filter((name) => !listed.includes(name))).to.deep.equal(['watchdog']);
+    const forFiles = ['replay', 'export', 'verify', 'generate'];
+    expect(lines.slice(3, -2).map((line) => line.split(/ {2,}/)[1])).to.deep.equal(
+      Object.keys(COMMANDS).filter((name) => name !== 'watchdog' && !forFiles.includes(name)),
+    );
+    expect(lines.at(-2)!.split(' ')).to.include.members(forFiles);
   });
 
   it('says where to begin, and where the manual is', async () => {
