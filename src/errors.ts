@@ -49,11 +49,14 @@ export type Unanswered = (what: string, timeoutMs: number) => SynodError;
 
 /** The client has too many operations in flight. The operation was not sent, so it is safe to retry. */
 export class OverloadedError extends SynodError {
-  constructor(what: string, inFlightMax: number, remedy = 'Wait for some to complete, or raise inFlightMax') {
-    super(
-      'SYNOD_OVERLOADED',
-      `${what} was rejected: this client already has ${inFlightMax} operations in flight. ${remedy}`,
-    );
+  /** @param limit The number of operations in flight, or a description of another limit. */
+  constructor(
+    what: string,
+    limit: number | string,
+    remedy = 'Wait for some to complete, or raise inFlightMax',
+  ) {
+    const cause = typeof limit === 'string' ? limit : `this client already has ${limit} operations in flight`;
+    super('SYNOD_OVERLOADED', `${what} was rejected: ${cause}. ${remedy}`);
   }
 }
 

@@ -30,6 +30,7 @@
  */
 
 export type { InspectionEvent } from '../actors/core/inspection/inspection.ts';
+export type { MeasuredTimes } from '../actors/core/response-times.ts';
 export { SynodError, type Warning } from '../actors/support/errors.ts';
 export type {
   Application,

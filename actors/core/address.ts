@@ -53,7 +53,15 @@ export interface Envelope {
   readonly to: Address;
   readonly from: Address;
   readonly message: Message;
+  /** Set by the sending node on the first envelope of some frames. No role sees it. */
+  readonly stamp?: Stamp;
 }
+
+/**
+ * Lets two nodes measure their round trip: the sender's time and its flush time, then the time in the last stamp that it
+ * has received from the recipient, and how long ago that arrived.
+ */
+export type Stamp = readonly [sentMs: number, flushMs: number, echoMs?: number, heldMs?: number];
 
 /** A message as a role receives it: an XState event with the sender's address in `from`, which replaces any such field. */
 export type Received<M extends Message> = M & { readonly from: Address };

@@ -49,6 +49,10 @@ export interface HostHandlers {
   ended(node: string, error: Error | undefined): void;
   /** Called when a node in another process becomes reachable, including after a reconnect. */
   started?(node: string): void;
+  /** Called with the round trip that a new connection to a node has measured. */
+  measured?(node: string, roundTripMs: number): void;
+  /** Called repeatedly while a frame from a node is arriving slowly. */
+  arriving?(node: string): void;
   /**
    * Called when the clients have connected to a replacement cluster that was restored from a backup of this
    * one.

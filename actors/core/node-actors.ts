@@ -134,8 +134,8 @@ export class NodeActors {
   /**
    * Removes and returns the most overdue of the first `started` timers, or undefined if none of them is due.
    */
-  takeDue(nowMs: number, started: number): Timer | undefined {
-    const timer = this.#timers.takeDue(nowMs, started, this.#program?.timeouts);
+  takeDue(nowMs: number, started: number, dueMsOf?: (timer: Timer) => number): Timer | undefined {
+    const timer = this.#timers.takeDue(nowMs, started, dueMsOf);
     if (timer !== undefined) this.#world.coverage?.timerFired(roleOf(timer.address), timer.event);
     return timer;
   }

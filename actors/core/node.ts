@@ -3,11 +3,11 @@ import { isReserved, packFrames, unpackFrame } from '../encoding/codec.ts';
 import { estimateBytes } from '../encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../storage/journal.ts';
 import { checkOption } from '../support/options.ts';
-import type { Envelope, Message, Received } from './address.ts';
+import type { Envelope, Message, Received, Stamp } from './address.ts';
 import { type Address, addressOf, nodeOf } from './address.ts';
 import type { DoneEvent, PersistedEvent } from './effects.ts';
 import { isClients } from './host.ts';
-import { IdleWatch, type Quiet } from './idle-watch.ts';
+import { IDLE_MS, IdleWatch, type Quiet } from './idle-watch.ts';
 import { type Chart, chartOf } from './inspection/chart.ts';
 import type { NodeContents } from './inspection/probe.ts';
 import type { NodeTally, NodeTraffic } from './inspection/tally.ts';
@@ -25,7 +25,8 @@ import { Mailbox, type MailboxSettings } from './mailbox.ts';
 import { NodeActors, type OutwardEffect } from './node-actors.ts';
 import type { PeerDown, Program } from './program.ts';
 import { Releases } from './releases.ts';
-import { LARGE_BYTES_MIN, type PeerBusy } from './timeouts.ts';
+import type { MeasuredTimes } from './response-times.ts';
+import { LARGE_BYTES_MIN, type PeerBusy, RESPONSE, type Receiving, type Timeouts } from './timeouts.ts';
 import type { Timer } from './timers.ts';
 import type { Cancel, World } from './world.ts';
 
@@ -60,6 +61,22 @@ export interface RefusedMessage extends Message {
   readonly type: 'refused';
 }
 
+/** Asks a node for a {@link ClientProbeReply}. The node itself responds, whatever its program is. */
+export type ClientProbe = { readonly type: 'synod.probe'; readonly request: number; readonly sentMs: number };
+/**
+ * Follows every response that the node has produced before the probe arrived. `limitMs` is the time that the node
+ * currently allows a majority to respond.
+ */
+export type ClientProbeReply = Omit<ClientProbe, 'type'> & {
+  readonly type: 'synod.probeReply';
+  readonly limitMs: number;
+  /** Undefined if the node measures nothing. */
+  readonly times: MeasuredTimes | undefined;
+};
+
+/** The role in the address of a message that a node or a gateway consumes itself. */
+const RUNTIME = 'runtime';
+
 /**
  * The state that determines a node's future behaviour, apart from its journal and store. The objects are
  * live, not copies.
@@ -89,6 +106,8 @@ export class Node {
   readonly #mailbox: Mailbox;
   readonly #releases: Releases;
   #program: Program | undefined;
+  /** Undefined if the program has no time limits, or if the world keeps them fixed. */
+  #timeouts: Timeouts | undefined;
   #halted = false;
   #turnRequested = false;
   #turnPostponed = false;
@@ -114,6 +133,8 @@ export class Node {
   /** How many of those need no fence. */
   #unfenced = 0;
   #lazy: Envelope[] = [];
+  /** The node's own messages to clients. They leave behind the other messages of the turn. */
+  #reports: Envelope[] = [];
   #writes: JournalWrite[] = [];
   #behind: { readonly address: Address; readonly token: number; readonly writes: readonly JournalWrite[] }[] =
     [];
@@ -150,6 +171,7 @@ export class Node {
   load(program: Program): void {
     this.#program = program;
     const world = this.#world;
+    this.#timeouts = world.hasFixedTimeouts ? undefined : program.timeouts;
     if ((world.idle ?? world.reaches) !== undefined && program.keepAlives !== undefined)
       this.#idleWatch = new IdleWatch(program.keepAlives, world.clock, (isIdle) => world.idle?.(isIdle));
     this.#actors.load(program);
@@ -192,8 +214,27 @@ export class Node {
     this.#requestTurn();
   }
 
+  /**
+   * Notes that a frame is arriving slowly. Other messages wait behind it, so neither this node nor the sender may take
+   * the silence for a failure.
+   */
+  noteArriving(from: string): void {
+    if (this.#halted || this.#timeouts === undefined) return;
+    const message: Receiving = { type: 'synod.receiving' };
+    const envelope = { to: addressOf(from, RUNTIME), from: addressOf(this.name, RUNTIME), message };
+    if (isClients(from)) {
+      // The report waits for the flush, so that a node whose disk has stopped does not keep its clients.
+      this.#reports.push(envelope);
+      this.#requestTurn();
+      return;
+    }
+    this.#timeouts.noteTransfer(from);
+    this.#post(from, [envelope]);
+  }
+
   /** Notifies the program's `peerWatcher` role that the connection to another node was lost. */
   notePeerDown(peer: string): void {
+    this.#timeouts?.times.forget(peer);
     const role = this.#program?.peerWatcher;
     const message: PeerDown = { type: 'peerDown', peer };
     if (role !== undefined) this.inject(role, message);
@@ -219,6 +260,11 @@ export class Node {
   /** How to let the program finish its work. Undefined if it needs no time for that. */
   get drain(): Program['drain'] {
     return this.#program?.drain;
+  }
+
+  /** Whether the node has lost its journal, and the others have not repaired it yet. Undefined if the program does not say. */
+  get isRepairing(): boolean | undefined {
+    return this.#program?.isRepairing?.();
   }
 
   /** Whether a timer of a role may be pending. */
@@ -359,23 +405,43 @@ export class Node {
   }
 
   #takeFrames(): void {
-    const timeouts = this.#program?.timeouts;
+    // Only the last stamp from each peer counts. Earlier ones would measure a pause of either node, which is over.
+    let stamps: Map<string, Stamp> | undefined;
     for (let taken = 0; taken < this.#settings.framesPerTurnMax; taken++) {
       const arrived = this.#mailbox.take();
-      if (arrived === undefined) return;
+      if (arrived === undefined) break;
       this.#announceIfLarge(arrived.frame.byteLength);
       try {
         for (const envelope of unpackFrame(arrived.frame)) {
           if (nodeOf(envelope.to) !== this.name || nodeOf(envelope.from) !== arrived.from) continue;
-          if (timeouts !== undefined && envelope.message.type === 'peerBusy')
-            timeouts.extend((envelope.message as PeerBusy).bytes);
-          else if (this.#isClientQuery(envelope)) this.#answerClient(envelope);
-          else this.#local.push(envelope);
+          if (envelope.stamp !== undefined) stamps = (stamps ?? new Map()).set(arrived.from, envelope.stamp);
+          if (!this.#consume(envelope)) this.#local.push(envelope);
         }
       } catch (error) {
         this.#world.warn(error as Error);
       }
     }
+    for (const [peer, stamp] of stamps ?? []) this.#timeouts?.times.noteStamp(peer, stamp);
+  }
+
+  /** Handles a message that is for the node itself. Returns false if it is for a role. */
+  #consume(envelope: Envelope): boolean {
+    const { from, message } = envelope;
+    const timeouts = this.#timeouts;
+    if (timeouts !== undefined && message.type === 'peerBusy') timeouts.extend((message as PeerBusy).bytes);
+    else if (message.type === 'synod.receiving') timeouts?.noteTransfer(nodeOf(from));
+    else if (message.type === 'synod.probe') this.#answerProbe(envelope);
+    else if (this.#isClientQuery(envelope)) this.#answerClient(envelope);
+    else return false;
+    return true;
+  }
+
+  #answerProbe({ to, from, message }: Envelope): void {
+    const { request, sentMs } = message as ClientProbe;
+    const limitMs = this.#timeouts?.limitMs(RESPONSE, 0) ?? 0;
+    const times = this.#timeouts?.times.measured;
+    const reply: ClientProbeReply = { type: 'synod.probeReply', request, sentMs, limitMs, times };
+    this.#reports.push({ to: from, from: to, message: reply });
   }
 
   #isClientQuery({ from, message }: Envelope): boolean {
@@ -397,13 +463,13 @@ export class Node {
    */
   #announceIfLarge(bytes: number): void {
     if (bytes < LARGE_BYTES_MIN) return;
-    const { timeouts, peerWatcher } = this.#program ?? {};
-    if (timeouts === undefined || peerWatcher === undefined) return;
+    const timeouts = this.#timeouts;
+    if (timeouts === undefined) return;
     timeouts.extend(bytes);
-    const from = addressOf(this.name, peerWatcher);
+    const from = addressOf(this.name, RUNTIME);
     const message: PeerBusy = { type: 'peerBusy', bytes };
     for (const peer of timeouts.peers())
-      if (peer !== this.name) this.#post(peer, [{ to: addressOf(peer, peerWatcher), from, message }]);
+      if (peer !== this.name) this.#post(peer, [{ to: addressOf(peer, RUNTIME), from, message }]);
     this.#world.flushFrames?.();
   }
 
@@ -426,12 +492,21 @@ export class Node {
     // Timers started in this loop wait for the next turn. Otherwise a 0 ms timer that restarts itself would
     // block the thread.
     const { timersStarted } = this.#actors;
-    let timer = this.#actors.takeDue(nowMs, timersStarted);
-    for (; timer !== undefined; timer = this.#actors.takeDue(nowMs, timersStarted)) {
+    const limits = this.#timeouts && this.#dueMsOf;
+    let timer = this.#actors.takeDue(nowMs, timersStarted, limits);
+    for (; timer !== undefined; timer = this.#actors.takeDue(nowMs, timersStarted, limits)) {
+      this.#timeouts?.noteFired(timer);
       this.#actors.deliver(timer.address, timer.event, undefined);
       this.#deliverLocal();
     }
   }
+
+  readonly #dueMsOf = (timer: Timer): number => {
+    const dueMs = this.#timeouts!.dueMsOf(timer);
+    // The host would take a long wait for idleness, and stop the time in which it ends.
+    if (dueMs - timer.dueMs > IDLE_MS / 2) this.#idleWatch?.noteWork();
+    return dueMs;
+  };
 
   #finishTurn(): void {
     this.#deliverLocal();
@@ -439,6 +514,7 @@ export class Node {
     const writes = this.#withLazyWrites(this.#writes);
     const early = this.#early;
     const durable = this.#durable;
+    if (this.#reports.length > 0) durable.push(...this.#reports.splice(0));
     const lazy = this.#lazy;
     this.#writes = [];
     this.#durable = [];
@@ -462,7 +538,10 @@ export class Node {
         for (const write of writes)
           this.#bytes +=
             ('packed' in write ? write.packed : 'value' in write ? write.value : undefined)?.length ?? 0;
+        const timeouts = this.#timeouts;
+        timeouts?.times.beginFlush();
         this.#commit(this.#world.journal, writes, () => {
+          timeouts?.slowDisk.noteFlush(timeouts.times.endFlush());
           this.#world.turnStep?.('durable');
           flushed();
           if (this.#turnPostponed || !this.#mailbox.isEmpty) this.#requestTurn();
@@ -600,7 +679,9 @@ export class Node {
     if (this.#world.reaches?.(destination) !== false) this.#idleWatch?.noteSent(envelopes);
     // An oversized message to a client is an application error. An oversized message to a role is a bug
     // that stops the node.
-    const frames = isClients(destination) ? this.#packResponses(envelopes) : packFrames(envelopes);
+    const frames = isClients(destination)
+      ? this.#packResponses(envelopes)
+      : this.#packStamped(destination, envelopes);
     if (isClients(destination)) {
       this.#responses += envelopes.length;
     } else {
@@ -609,6 +690,16 @@ export class Node {
       for (const frame of frames) this.#announceIfLarge(frame.byteLength);
     }
     for (const frame of frames) this.#world.send(destination, frame);
+  }
+
+  #packStamped(peer: string, envelopes: readonly Envelope[]): Uint8Array<ArrayBuffer>[] {
+    const times = this.#timeouts?.times;
+    const stamp = times?.stampFor(peer);
+    const frames = packFrames(
+      stamp === undefined ? envelopes : envelopes.with(0, { ...envelopes[0]!, stamp }),
+    );
+    for (const frame of frames) times?.noteSent(peer, frame.byteLength);
+    return frames;
   }
 
   /** Packs the responses that can be sent, and warns of each other one. */

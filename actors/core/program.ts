@@ -148,7 +148,7 @@ export interface Program {
   readonly carriedType?: (message: Message) => string | undefined;
   /** The role that receives {@link PeerDown}. */
   readonly peerWatcher?: string;
-  /** The timers that the node extends while it or a peer processes large data. Requires `peerWatcher`. */
+  /** The time limits that the node adapts to the measured round trips and flushes. */
   readonly timeouts?: Timeouts;
   /**
    * Returns the current and removed members as far as this node knows, or undefined while the node has no

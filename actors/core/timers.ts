@@ -74,18 +74,14 @@ export class Timers {
 
   /**
    * Removes and returns the most overdue of the first `started` timers, or undefined if none of them is due.
-   * @param timeouts Postpones the timers that are timeouts.
+   * @param dueMsOf Postpones the timers that are time limits.
    */
-  takeDue(
-    nowMs: number,
-    started = this.#sequence,
-    timeouts?: { dueMsOf(timer: Timer): number },
-  ): Timer | undefined {
+  takeDue(nowMs: number, started = this.#sequence, dueMsOf?: (timer: Timer) => number): Timer | undefined {
     if (nowMs < this.#nextDueMs) return undefined;
     let due: Timer | undefined;
     let next = Number.POSITIVE_INFINITY;
     for (const timer of this.#timers.keys()) {
-      const dueMs = timeouts?.dueMsOf(timer) ?? timer.dueMs;
+      const dueMs = dueMsOf === undefined || timer.dueMs > nowMs ? timer.dueMs : dueMsOf(timer);
       if (dueMs <= nowMs && timer.sequence < started && (due === undefined || isBefore(timer, due))) {
         if (due !== undefined) next = Math.min(next, due.dueMs);
         due = timer;

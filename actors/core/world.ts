@@ -35,6 +35,8 @@ export interface World {
   send(node: string, frame: Uint8Array<ArrayBuffer>): void;
   /** Transmits the frames sent so far. Defined only by a host that otherwise buffers them until the turn ends. */
   flushFrames?(): void;
+  /** Whether time limits keep the lengths of their settings. The node then measures nothing. */
+  readonly hasFixedTimeouts?: boolean;
   /** Whether clients may inspect the node with a `ClientQuery`. */
   readonly answersClientQueries?: boolean;
   /** Called at each checkpoint of a turn. To crash the node at that point, the world throws. */

@@ -1,5 +1,5 @@
 import { Packr, RESET_BUFFER_MODE, REUSE_BUFFER_MODE } from 'msgpackr/pack';
-import type { Envelope } from '../core/address.ts';
+import type { Envelope, Stamp } from '../core/address.ts';
 import { BadFrameError } from '../support/errors.ts';
 import { PackedReader } from './packed-reader.ts';
 import { Span } from './span.ts';
@@ -100,7 +100,11 @@ export function packFrames(envelopes: readonly Envelope[]): Uint8Array<ArrayBuff
 
 /** Packs envelopes into a single frame, without checking its size. */
 export function packFrame(envelopes: readonly Envelope[]): Uint8Array<ArrayBuffer> {
-  return pack(envelopes.map(({ to, from, message }) => [to, from, message]));
+  return pack(
+    envelopes.map(({ to, from, message, stamp }) =>
+      stamp === undefined ? [to, from, message] : [to, from, message, stamp],
+    ),
+  );
 }
 
 /**
@@ -136,9 +140,10 @@ export function messageTypesOf(frame: Uint8Array): string[] {
 }
 
 function toEnvelope(value: unknown): Envelope {
-  if (Array.isArray(value) && value.length === 3) {
-    const [to, from, message] = value as unknown[];
-    if (isAddress(to) && isAddress(from) && isMessage(message)) return { to, from, message };
+  if (Array.isArray(value) && (value.length === 3 || (value.length === 4 && isStamp(value[3])))) {
+    const [to, from, message, stamp] = value as [unknown, unknown, unknown, Stamp?];
+    if (isAddress(to) && isAddress(from) && isMessage(message))
+      return stamp === undefined ? { to, from, message } : { to, from, message, stamp };
     const type = (message as Partial<Envelope['message']> | null)?.type;
     if (typeof type === 'string' && isReserved(type))
       throw new BadFrameError(
@@ -146,6 +151,10 @@ function toEnvelope(value: unknown): Envelope {
       );
   }
   throw new BadFrameError('a frame contains an invalid envelope');
+}
+
+function isStamp(value: unknown): value is Stamp {
+  return Array.isArray(value) && value.length >= 2 && value.every(Number.isFinite);
 }
 
 function isAddress(value: unknown): value is Envelope['to'] {

@@ -1,4 +1,4 @@
-import type { Clock, Random } from '../core/world.ts';
+import type { Cancel, Clock, Random } from '../core/world.ts';
 import { unpackError } from '../platform/thread-errors.ts';
 import { PeerRefusedError } from '../support/errors.ts';
 import {
@@ -34,7 +34,10 @@ export interface DialerHandlers {
    */
   failed?(answer: Welcome | Refusal | undefined): void;
   frame(frame: Uint8Array<ArrayBuffer>): void;
-  up(welcome: Welcome): void;
+  /** Called repeatedly while a frame is arriving slowly. */
+  arriving?(): void;
+  /** `roundTripMs` is the time between the hello and the welcome. */
+  up(welcome: Welcome, roundTripMs: number): void;
   /** Called when the peer announces a change in the nodes or addresses that it knows. */
   updated(welcome: Welcome): void;
   /** Called when the connection closes. The dialer reconnects automatically. */
@@ -55,6 +58,8 @@ export class Dialer {
   /** The number of attempts since the last successful connection. */
   #attempts = 0;
   #address = '';
+  /** When the current stage of the handshake began. */
+  #stageMs = 0;
   #hasTriedAll = false;
   /** The reason in the last warning, kept to suppress the repeat that every retry would cause. */
   #warned: string | undefined;
@@ -136,7 +141,18 @@ export class Dialer {
     const addresses = this.#addresses;
     this.#address = addresses[this.#attempts++ % addresses.length] ?? '';
     this.#rejected = undefined;
+    let isWelcome = false;
+    let cancelLimit: Cancel | undefined;
+    // The limit applies to each stage, because all of them together take three round trips with TLS.
+    const beginStage = (): void => {
+      this.#stageMs = this.#clock.now();
+      cancelLimit?.();
+      cancelLimit = this.#clock.after(HANDSHAKE_MS_MAX, () => {
+        if (!isWelcome) connection.destroy(new Error('the handshake timed out'));
+      });
+    };
     const socket = this.#transport.dial(this.#address, this.#handlers.hello().from, (isNode) => {
+      beginStage();
       if (isNode) connection.send(packHandshake(this.#handlers.hello()));
       else this.#reject(connection, { reason: 'it has a client certificate, not a node certificate' });
     });
@@ -144,7 +160,6 @@ export class Dialer {
       this.#clock.soon(() => this.#handleClose(new Error('its address cannot be dialed')));
       return;
     }
-    let isWelcome = false;
     const connection = new FrameSocket(socket, this.#clock, HANDSHAKE_BYTES_MAX, {
       frame: (frame) => {
         // Frames still arrive during a graceful close. One that announces a member would make the owner dial it.
@@ -152,15 +167,14 @@ export class Dialer {
         if (isWelcome) this.#receive(frame);
         else isWelcome = this.#handleResponse(frame, connection);
       },
+      arriving: () => this.#handlers.arriving?.(),
       closed: (reason) => {
-        cancelLimit();
+        cancelLimit?.();
         this.#handleClose(reason);
       },
     });
     this.#connection = connection;
-    const cancelLimit = this.#clock.after(HANDSHAKE_MS_MAX, () => {
-      if (!isWelcome) connection.destroy(new Error('the handshake timed out'));
-    });
+    beginStage();
   }
 
   #receive(frame: Uint8Array<ArrayBuffer>): void {
@@ -204,7 +218,7 @@ export class Dialer {
     this.#warned = undefined;
     this.#failure = undefined;
     this.#attempts = 0;
-    this.#handlers.up(answer);
+    this.#handlers.up(answer, this.#clock.now() - this.#stageMs);
     return true;
   }
 

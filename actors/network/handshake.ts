@@ -6,7 +6,7 @@ import { UNSTATED_VERSION, WIRE_VERSION } from './wire.ts';
 
 /** The maximum size of a handshake frame, which bounds the memory that an unidentified peer can consume. */
 export const HANDSHAKE_BYTES_MAX = 64 * 1024;
-/** A connection whose handshake takes longer is closed. */
+/** A connection is closed if it takes longer to open, or if its handshake then takes longer. */
 export const HANDSHAKE_MS_MAX = 5000;
 
 /** A wildcard for {@link Hello.to} that is never a node's name. */

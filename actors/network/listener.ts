@@ -33,6 +33,8 @@ export interface ListenerHandlers {
   opened(hello: Hello, connection: FrameSocket): void;
   closed(hello: Hello, connection: FrameSocket): void;
   frame(frame: Uint8Array<ArrayBuffer>, hello: Hello): void;
+  /** Called repeatedly while a frame is arriving slowly. */
+  arriving?(hello: Hello): void;
   /** Called when a connection has been rejected, so that the reason can be logged. */
   refused(from: string, reason: string): void;
   /** Called when a caller of another release has been rejected. */
@@ -97,6 +99,7 @@ export class Listener {
         this.#pendingHandshakes -= 1;
         this.#handlers.opened(hello, connection);
       },
+      arriving: () => this.#handlers.arriving?.(hello!),
       closed: (reason) => {
         cancelLimit();
         this.#connections.delete(connection);

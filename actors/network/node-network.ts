@@ -58,6 +58,8 @@ export interface NodeNetworkHandlers {
   /** Called when the node must not start, or must stop. The network is already closed. */
   failed(error: Error): void;
   receive(frame: Uint8Array<ArrayBuffer>, from: string): void;
+  /** Called repeatedly while a frame is arriving slowly. */
+  arriving?(from: string): void;
   /** Called when the connection to a peer closes. */
   down(peer: string): void;
   warn(error: Error): void;
@@ -121,6 +123,7 @@ export class NodeNetwork {
         if (progress === undefined) handlers.receive(frame, from);
         else this.member.noteWrites(from, standing!, progress.writes);
       },
+      arriving: ({ from }) => handlers.arriving?.(from),
       refused: (from, reason) => handlers.warn(new PeerRefusedError(from, `node ${options.name}`, reason)),
       warn: (error) => handlers.warn(error),
     });

@@ -2,6 +2,9 @@ import type { Cancel, Clock, Random } from '../core/world.ts';
 
 /** The delay before the first retry. It doubles after each failure. */
 const RETRY_MS_MIN = 50;
+/** Limits how long a peer stays unconnected after a partition has ended. */
+const UNREACHABLE_MS_MAX = 1000;
+/** The delay after a rejection. */
 export const RETRY_MS_MAX = 2000;
 
 /** Schedules retries with exponential backoff and jitter. */
@@ -21,7 +24,7 @@ export class Retries {
     const { clock, random } = this.#world;
     // Add jitter, because many peers may have lost their connections at the same time.
     const waitMs = this.#waitMs * (0.5 + random.next() / 2);
-    this.#waitMs = Math.min(RETRY_MS_MAX, this.#waitMs * 2);
+    this.#waitMs = Math.min(UNREACHABLE_MS_MAX, this.#waitMs * 2);
     this.#cancel = clock.after(waitMs, () => {
       this.#cancel = undefined;
       this.#attempt();

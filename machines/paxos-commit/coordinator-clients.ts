@@ -2,7 +2,6 @@ import type { Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { highestBallot } from '../paxos/ballot.ts';
-import { answerProbe } from '../paxos/probes.ts';
 import { incarnationOf } from '../shared/transaction-id.ts';
 import { checks } from '../two-phase-commit/client-checks.ts';
 import type {
@@ -106,11 +105,6 @@ export const actions = {
       nextSlot,
       leadership: sessions.name,
     });
-  },
-
-  answerProbe({ event }: Arguments): Effect {
-    assertEvent(event, 'probe');
-    return answerProbe(event);
   },
 
   showJournal({ context, event }: Arguments): Effect {

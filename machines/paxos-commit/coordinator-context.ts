@@ -7,7 +7,7 @@ import { type Ballot, LOWEST_BALLOT, type Slot } from '../paxos/ballot.ts';
 import type { CommanderOutcome } from '../paxos/leader/commander.ts';
 import { type ElectionContext, newElectionContext } from '../paxos/leader/elections.ts';
 import type { ScoutOutcome } from '../paxos/leader/scout.ts';
-import type { Canvass, CanvassReply, Heartbeat, Objection } from '../paxos/messages.ts';
+import type { Canvass, CanvassReply, Heartbeat, Objection, Scouted } from '../paxos/messages.ts';
 import type { Batch } from '../replication/sessions/batch.ts';
 import type { TransactionId } from '../shared/transaction-id.ts';
 import type { CoordinatorRequest, ParticipantStatus } from '../two-phase-commit/client-messages.ts';
@@ -33,6 +33,7 @@ export interface CoordinatorInput {
   readonly participants: readonly string[];
   readonly settings: PaxosCommitSettings;
   readonly random: Random;
+  readonly timeouts?: ElectionContext['timeouts'];
   /** The ballot that this node's acceptor has promised. No earlier ballot of this coordinator is higher. */
   readonly promised: Ballot;
   /** All lower slots belong to groups that have ended. */
@@ -116,6 +117,7 @@ export type CoordinatorEvent =
       | Heartbeat
       | HeartbeatReply
       | Objection
+      | Scouted
       | Canvass
       | CanvassReply
       | ParticipantStatus

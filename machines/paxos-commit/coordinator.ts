@@ -56,6 +56,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     electionSpreadMs: ({ context }: OnlyContext) =>
       context.random.next() * context.settings.electionSpreadMs * context.backOff,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
+    preVoteMs: ({ context }: OnlyContext) => context.settings.retryMs,
     voteTimeoutMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs,
     firstLeaderMs: ({ context }: OnlyContext) =>
       Math.min(context.settings.electionTimeoutMs * 10, FIRST_LEADER_MS_MAX),
@@ -142,6 +143,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     active: {
       type: 'parallel',
       entry: 'becomeLeader',
+      always: { guard: 'hasSlowDisk', target: 'preempted', actions: 'announceSlowDisk' },
       states: {
         heartbeats: sendingHeartbeats,
         quorum: quorum.checkingQuorum,
@@ -257,7 +259,6 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     survey: { actions: 'answerSurvey' },
     decided: { actions: 'noteDecided' },
     done: { actions: 'noteDone' },
-    probe: { actions: 'answerProbe' },
     status: { actions: 'report' },
     journal: { guard: 'isJournalRequest', actions: 'showJournal' },
   },

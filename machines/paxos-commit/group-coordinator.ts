@@ -3,6 +3,7 @@ import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../actors/xstate/library.ts';
 import { compareBallots } from '../paxos/ballot.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from '../paxos/leader/ack-set.ts';
+import { NO_REQUESTS, withRequest } from '../shared/probes.ts';
 import type { Statechart } from '../shared/statechart.ts';
 import type {
   GroupCoordinatorContext as PlainContext,
@@ -62,11 +63,15 @@ export function groupCoordinatorAmong(
         context.group.participants.includes(nodeOf(event.from)),
       isOutranked: ({ context, event }: Arguments) =>
         event.type === 'p2b' && compareBallots(event.ballot, context.ballot) > 0,
+      isVoteLost: ({ context, event }: Arguments) =>
+        plain.isUnanswered(context, event) &&
+        !isChosen(context, context.group.participants.indexOf(nodeOf(event.from))),
       isAcknowledged: ({ context: { group } }: OnlyContext) =>
         group.participants.every((node) => group.acknowledged.has(node)),
     },
     actions: {
       requestVotes,
+      requestVoteAgain,
       noteVote,
       countAcceptance,
       noteChosen,
@@ -91,6 +96,7 @@ export function groupCoordinatorAmong(
       nodes,
       origins: packOrigins(input.group.members),
       attempts: 0,
+      requests: NO_REQUESTS,
       accepted: input.group.participants.map(() => NO_ACKS),
     }),
     initial: 'init',
@@ -113,6 +119,7 @@ export function groupCoordinatorAmong(
           'VOTE-YES': { guard: 'isParticipant', actions: 'noteVote' },
           'VOTE-NO': { guard: 'isParticipant', actions: 'noteVote' },
           p2b: [{ guard: 'isOutranked', actions: 'reportOutranked' }, { actions: 'countAcceptance' }],
+          probeReply: { guard: 'isVoteLost', actions: 'requestVoteAgain' },
           settled: { target: 'decided', actions: 'noteSettled' },
           asked: { actions: 'replyUncertain' },
         },
@@ -152,10 +159,20 @@ function requestVotes({ context }: OnlyContext): Effect[] {
   return plain.requestVotesFrom(context, missing, { ballot: { ballot, firstSlot, origins } });
 }
 
+function requestVoteAgain({ context, event }: Arguments): Effect {
+  const { ballot, firstSlot, origins } = context;
+  return plain.sendAgain(context, event.from, {
+    ...plain.voteRequestOf(context),
+    ballot: { ballot, firstSlot, origins },
+  });
+}
+
 /** Stores the content of a vote. The vote counts only after the acceptors have chosen it. */
-function noteVote({ context: { group }, event }: Arguments): void {
+function noteVote({ context, event }: Arguments): void {
   assertEvent(event, ['VOTE-YES', 'VOTE-NO']);
-  countVote(group.votes, nodeOf(event.from), event.refused);
+  countVote(context.group.votes, nodeOf(event.from), event.refused);
+  // The acceptances follow the vote, so an earlier probe cannot show that they are lost.
+  context.requests = withRequest(context.requests, plain.participantOn(nodeOf(event.from)));
 }
 
 function countAcceptance({ context, event }: Arguments): void {

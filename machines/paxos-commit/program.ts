@@ -1,5 +1,6 @@
 import { IDLE_MS } from '../../actors/core/idle-watch.ts';
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
+import { RESPONSE, Timeouts, WORK } from '../../actors/core/timeouts.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { acceptor } from '../paxos/acceptor/acceptor.ts';
@@ -7,6 +8,7 @@ import type { AcceptorInput } from '../paxos/acceptor/acceptor-context.ts';
 import { loadAcceptorRecords } from '../paxos/acceptor/acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from '../paxos/ballot.ts';
 import { commander } from '../paxos/leader/commander.ts';
+import { electionTimeLimits } from '../paxos/leader/election-states.ts';
 import { scout } from '../paxos/leader/scout.ts';
 import { defaultsFor, SMALL_PACE } from '../shared/small-journal.ts';
 import { validator } from '../two-phase-commit/coordinator/validator.ts';
@@ -15,6 +17,7 @@ import { INITIAL_MEMBER } from '../two-phase-commit/participant/membership-recor
 import type { ParticipantInput } from '../two-phase-commit/participant/participant.ts';
 import { newParticipantState } from '../two-phase-commit/participant/participant-state.ts';
 import { VersionedStore } from '../two-phase-commit/participant/versioned-store.ts';
+import { COMMIT_TIME_LIMITS } from '../two-phase-commit/settings.ts';
 import { coordinator } from './coordinator.ts';
 import type { CoordinatorInput } from './coordinator-context.ts';
 import { groupCoordinatorAmong } from './group-coordinator.ts';
@@ -68,7 +71,7 @@ export function rolesAmong(nodes: readonly string[]): Program['roles'] {
 
 /** Restores a Paxos Commit node from its journal and store. */
 export const program: LoadProgram = (
-  { journalBytesMax, node, memory, journal: disk, store: storeDisk, random },
+  { journalBytesMax, node, memory, journal: disk, store: storeDisk, random, clock },
   options,
 ) => {
   const { nodes, settings: overrides } = options as PaxosCommitOptions;
@@ -85,6 +88,21 @@ export const program: LoadProgram = (
   // The leader limits the bytes that it assigns. An acceptor must not, because a group ends and frees its slots
   // only after its missing votes or no-ops have been accepted.
   const acceptorSettings = { ...settings, acceptedBytesMax: Number.POSITIVE_INFINITY };
+  const timeouts = new Timeouts({
+    clock,
+    peers: () => nodes,
+    delays: {
+      ...electionTimeLimits('coordinator', settings),
+      'coordinator.active.followers': {
+        retryMs: { awaits: 'all' },
+        patienceMs: { ...WORK, settingMs: settings.voteTimeoutMs },
+        scoutingMs: RESPONSE,
+      },
+      'coordinator.active': { quorumMs: WORK },
+      'coordinator.settling': { quorumMs: WORK },
+      ...COMMIT_TIME_LIMITS,
+    },
+  });
   const start = [
     {
       role: 'acceptor',
@@ -105,6 +123,7 @@ export const program: LoadProgram = (
         participants: followers,
         settings,
         random,
+        timeouts,
         promised: records.ballot,
         floor: records.floor,
         isFirstLeader: isNew && node === first,
@@ -113,14 +132,14 @@ export const program: LoadProgram = (
   ];
   const roles = rolesAmong(nodes);
   const keepAlives = canIdle(settings) && { keepAlives: ['heartbeat', 'heartbeatReply'] };
-  if (node === first) return { roles, start, peerWatcher: 'coordinator', ...keepAlives };
+  if (node === first) return { roles, start, peerWatcher: 'coordinator', timeouts, ...keepAlives };
   const journal = new GroupJournal(disk, node);
   const store = new VersionedStore(storeDisk);
   if (journal.hasStored && store.isNew) throw new LostNodeError(node);
   const membership = INITIAL_MEMBER;
   const state = newParticipantState({ node, coordinator: first, settings, journal, store, membership });
   const participant = { role: 'participant', input: { state } satisfies ParticipantInput };
-  return { roles, start: [...start, participant], peerWatcher: 'coordinator', ...keepAlives };
+  return { roles, start: [...start, participant], peerWatcher: 'coordinator', timeouts, ...keepAlives };
 };
 
 /** Returns whether a node that has sent only keep-alives for {@link IDLE_MS} has no open transaction or election. */

@@ -11,10 +11,10 @@ import type {
 } from '../replication/replica-messages.ts';
 import type { Batch } from '../replication/sessions/batch.ts';
 import type { StatusRequest } from '../replication/sessions/client-messages.ts';
+import type { Probe, ProbeReply } from '../shared/probes.ts';
 import type { Page, Paged } from './acceptor/pvalue-pages.ts';
 import type { Ballot, Pvalue, Slot } from './ballot.ts';
 import type { Incarnations } from './leader/ack-set.ts';
-import type { Probe, ProbeReply } from './probes.ts';
 
 // Messages between acceptors and the scouts and commanders of leaders (PMMC, figures 4 and 6).
 
@@ -167,6 +167,8 @@ export type Progress = {
   readonly durable: Slot;
   /** The sender's floor. A follower that reaches the leader, but no majority, cannot compute it. */
   readonly floor: Slot;
+  /** The last slot of the snapshot that the sender is installing. */
+  readonly installing?: Slot;
   readonly changes?: AgreementReport;
 };
 export type AskProgress = { readonly type: 'askProgress' };
@@ -208,7 +210,7 @@ export type AcceptorMessage =
   | Probe
   | ProbeReply
   | ReadConfirmed;
-export type ScoutMessage = P1b | ProbeReply;
+export type ScoutMessage = P1b | ProbeReply | PersistedEvent;
 export type CommanderMessage = P2b | ProbeReply;
 export type LeaderMessage =
   | Heartbeat
@@ -223,8 +225,12 @@ export type LeaderMessage =
   | Recovered
   | StatusRequest
   | OpenSlots
+  | Scouted
   | Resign
   | PeerDown;
+
+/** Tells the leader that its scout has received a page of pvalues, and awaits more. */
+export type Scouted = { readonly type: 'scouted' };
 
 /** Sent by a leader to itself, to open slots for the commands collected during this turn. */
 export type OpenSlots = { readonly type: 'openSlots' };

@@ -1,5 +1,5 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
-import { Timeouts } from '../../actors/core/timeouts.ts';
+import { RESEND, Timeouts, WORK } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
@@ -7,6 +7,7 @@ import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastDeployedSlot, lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
+import { REPLICA_TIME_LIMITS } from '../replication/settings.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
@@ -15,6 +16,7 @@ import type { AcceptorInput } from './acceptor/acceptor-context.ts';
 import { batchReader, hasRecovered, loadAcceptorRecords, readDropped } from './acceptor/acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from './ballot.ts';
 import { commander } from './leader/commander.ts';
+import { electionTimeLimits } from './leader/election-states.ts';
 import { ROUNDS_WITHOUT_QUORUM_MAX } from './leader/elections.ts';
 import { leader } from './leader/leader.ts';
 import type { LeaderInput } from './leader/leader-context.ts';
@@ -83,15 +85,20 @@ export const program: LoadProgram = async (world, options) => {
   const timeouts = new Timeouts({
     clock,
     delays: {
-      leader: ['electionTimeoutMs'],
-      commander: ['retryMs'],
-      replica: ['lagMs'],
-      primary: ['retryMs'],
+      ...REPLICA_TIME_LIMITS,
+      ...electionTimeLimits('leader', settings),
+      leader: { retryMs: RESEND },
+      replica: { lagMs: { ...RESEND, awaitsTransfers: true } },
     },
     peers: () => nodes,
   });
   // The leader tolerates silent followers at least as long as they tolerate a silent leader.
-  const slackMs = Math.max(0, settings.electionTimeoutMs - ROUNDS_WITHOUT_QUORUM_MAX * settings.progressMs);
+  const extraRounds = (): number => {
+    if (timeouts.isTransferring) return Number.POSITIVE_INFINITY;
+    const limitMs = timeouts.limitMs(WORK, settings.electionTimeoutMs);
+    const slackMs = Math.max(0, limitMs - ROUNDS_WITHOUT_QUORUM_MAX * settings.progressMs);
+    return (slackMs + timeouts.extensionMs) / settings.progressMs;
+  };
   return {
     roles: { ...ROLES, ...programs.roles },
     keepAlives: ['heartbeat', 'progress', ...PROGRAM_KEEP_ALIVES],
@@ -110,6 +117,7 @@ export const program: LoadProgram = async (world, options) => {
           nodes,
           settings,
           state,
+          timeouts,
           readClock: clockReader(world),
           readBatch,
           unretainedSlot: lastUnretainedSlot(pvalues, state, settings),
@@ -129,7 +137,8 @@ export const program: LoadProgram = async (world, options) => {
           nodes,
           settings,
           random,
-          extraRounds: () => (slackMs + timeouts.extensionMs) / settings.progressMs,
+          timeouts,
+          extraRounds,
           isReplaying: () => state.isReplaying,
           agreement: state.agreement,
           promised: records.ballot,

@@ -2,6 +2,7 @@ import type { Message } from '../../actors/core/address.ts';
 import { awaitDurable, type Effect, persist, send, sendLazily } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { bytesOf } from '../replication/sessions/batch.ts';
+import { emptyTail } from '../replication/snapshots/snapshot-tail.ts';
 import { sizeMark } from '../shared/limits.ts';
 import {
   commitTo,
@@ -17,6 +18,7 @@ import type { CaughtUp, Committed } from './messages.ts';
 import { baseRecords, LOG_ENTRIES_MAX, resetRecords, toAnchor } from './records.ts';
 import { adoptTerm } from './rules/term.ts';
 import type { Arguments, ServerContext } from './server-context.ts';
+import { retainUpTo } from './snapshot-receivers.ts';
 
 /**
  * Delivers committed entries to the local replica, which applies them, and compacts the log once the replica
@@ -40,7 +42,7 @@ export const actions = {
   },
 
   /** Compacts the log. No snapshot is written, because the replica's state on disk serves as the snapshot. */
-  compactLog({ context, event }: Arguments): Effect | undefined {
+  compactLog({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'durable');
     const { log } = context;
     context.durableIndex = event.index;
@@ -51,9 +53,12 @@ export const actions = {
       bytes -= bytesOf(log.entries[index - log.base.index]!.batch);
       index += 1;
     }
-    if (index === log.base.index) return undefined;
+    if (index === log.base.index) return [];
+    const mayRetain = log.base.index >= unretainedIndex;
+    if (!mayRetain) context.tail = emptyTail();
+    const warnings = mayRetain ? retainUpTo(context, index) : [];
     const dropped = compact(log, index);
-    return persist(...baseRecords(log.base, configurationAt(log, index), dropped));
+    return [persist(...baseRecords(log.base, configurationAt(log, index), dropped)), ...warnings];
   },
 
   /**

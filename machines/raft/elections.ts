@@ -3,6 +3,7 @@ import { type Effect, persist, send, sendEarly } from '../../actors/core/effects
 import { assertEvent } from '../../actors/xstate/library.ts';
 import type { Leadership } from '../replication/replica-messages.ts';
 import { NO_OP, nothingPending } from '../replication/sessions/batch.ts';
+import { emptyTail } from '../replication/snapshots/snapshot-tail.ts';
 import { isVoter, type Member } from './configuration.ts';
 import { appendEntry, trackMembers } from './leader-append-entries.ts';
 import { configurationIndex, configurationOf, lastIndex, lastPosition } from './log.ts';
@@ -43,6 +44,7 @@ export const actions = {
     }
     context.leader = nodeOf(event.from);
     context.leaderContactMs = context.clock.now();
+    context.timeouts.follow(context.leader);
     return announceLeader(context);
   },
 
@@ -111,6 +113,7 @@ export const actions = {
     assertEvent(event, 'requestVote');
     const candidate = senderOf(event);
     const reply = send(event.from, voteReplyOf(context, true));
+    context.timeouts.follow(nodeOf(event.from));
     if (context.votedFor === candidate) return [reply];
     context.votedFor = candidate;
     return [persist(voteRecord(context.term, candidate)), reply];
@@ -124,6 +127,7 @@ export const actions = {
 
   announceSelf({ context }: OnlyContext): Effect[] {
     context.leader = context.node;
+    context.timeouts.follow(context.node);
     return announceLeader(context);
   },
 
@@ -155,7 +159,9 @@ export const actions = {
     context.pending = nothingPending();
     context.reads = [];
     context.roundsMs.clear();
+    context.tail = emptyTail();
     context.transferTo = undefined;
+    context.transferProgress = undefined;
   },
 };
 

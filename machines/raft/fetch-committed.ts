@@ -1,11 +1,21 @@
 import { type Address, nodeOf } from '../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../actors/core/effects.ts';
+import { WORK } from '../../actors/core/timeouts.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
+import { membersOf, nodeOfMember } from './configuration.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { storeEntries } from './follower-append-entries.ts';
-import { configurationIndex, entriesFrom, termAt } from './log.ts';
+import {
+  configurationIndex,
+  configurationOf,
+  entriesFrom,
+  type Log,
+  lastPosition,
+  type Position,
+  termAt,
+} from './log.ts';
 import type { Fetch, Fetched, NeedSnapshot, SendSnapshot } from './messages.ts';
-import type { Arguments, ServerContext } from './server-context.ts';
+import { type Arguments, type ServerContext, serverOf } from './server-context.ts';
 
 /**
  * Catch-up without the leader. In a partial partition, a server may reach other followers but not the leader,
@@ -14,13 +24,21 @@ import type { Arguments, ServerContext } from './server-context.ts';
  * committed entry is in the log of every later leader (section 3.6.3).
  */
 export const actions = {
-  fetchCommitted({ context, event }: Arguments): Effect[] {
-    const { log } = context;
-    const { commitIndex } = log;
-    const term = termAt(log, commitIndex);
-    if (term === undefined || awaitsFetched(context, event.from)) return [];
-    context.lastFetch = { peer: event.from, index: commitIndex, sinceMs: context.clock.now() };
-    return [send<Fetch>(event.from, { type: 'fetch', previous: { index: commitIndex, term } })];
+  fetchCommitted: ({ context, event }: Arguments): Effect[] => fetchFrom(context, event.from),
+
+  /** Fetches from the other followers in turn, while the leader keeps reporting that it does not hear this server. */
+  fetchIfUnheard({ context, event }: Arguments): Effect[] {
+    assertEvent(event, 'heartbeat');
+    const { log, node, leader, settings, timeouts } = context;
+    context.unheardRounds = event.isUnheard ? context.unheardRounds + 1 : 0;
+    if (context.unheardRounds === 0) return [];
+    const roundsPerPeer = Math.ceil(timeouts.limitMs(WORK, settings.snapshotIdleMs) / settings.heartbeatMs);
+    const turn = Math.floor(context.unheardRounds / roundsPerPeer);
+    const others = membersOf(configurationOf(log)).filter(
+      (other) => ![node, leader].includes(nodeOfMember(other)),
+    );
+    if (turn === 0 || others.length === 0) return [];
+    return fetchFrom(context, serverOf(others[turn % others.length]!));
   },
 
   answerFetch({ context, event }: Arguments): Effect[] {
@@ -30,10 +48,14 @@ export const actions = {
     if (agreement?.isSource === false && !agreement.isLastResortAfter(event.previous.index)) return [];
     const { log, term, replica, settings } = context;
     const commit = log.commitIndex;
-    const { previous } = event;
-    if (previous.index >= commit) return [];
-    if (previous.index < log.base.index) {
-      const message: SendSnapshot = { type: 'sendSnapshot', to: nodeOf(event.from), applied: previous.index };
+    if (event.previous.index >= commit) return [];
+    const previous = event.previous.index >= log.base.index ? event.previous : likelyMatch(log, event.last);
+    if (previous === undefined) {
+      const message: SendSnapshot = {
+        type: 'sendSnapshot',
+        to: nodeOf(event.from),
+        applied: event.previous.index,
+      };
       return [send(replica, message)];
     }
     const entries = entriesFrom(log, previous.index + 1, commit, settings.catchUpBytesMax, context.readEntry);
@@ -43,8 +65,13 @@ export const actions = {
   appendFetched({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'fetched');
     const { previous, entries, commit } = event;
-    // A reply to an older request may start beyond the commit index.
-    if (previous.index > context.log.commitIndex) return [];
+    const { commitIndex } = context.log;
+    const term = termAt(context.log, previous.index);
+    // Beyond the commit index, only the term shows that this log has the committed entries (Log Matching).
+    if (previous.index > commitIndex && term !== previous.term)
+      return term === undefined
+        ? []
+        : [send<NeedSnapshot>(event.from, { type: 'needSnapshot', applied: commitIndex })];
     const { writes, match } = storeEntries(context, previous.index, entries);
     // The sender's commit index says nothing about the entries of this server's leader. It may come from a snapshot,
     // which a leader of a later term has committed.
@@ -77,15 +104,37 @@ export const actions = {
   },
 };
 
+function fetchFrom(context: ServerContext, peer: Address): Effect[] {
+  const { log } = context;
+  const { commitIndex } = log;
+  const term = termAt(log, commitIndex);
+  if (term === undefined || awaitsFetched(context, peer)) return [];
+  context.lastFetch = { peer, index: commitIndex, sinceMs: context.clock.now() };
+  return [
+    send<Fetch>(peer, { type: 'fetch', previous: { index: commitIndex, term }, last: lastPosition(log) }),
+  ];
+}
+
+/**
+ * Returns a committed position that a log which ends at `last` probably contains, or undefined if that log ends before this
+ * one begins. A restarted server has a low commit index, although it may hold every entry.
+ */
+function likelyMatch(log: Log, last: Position): Position | undefined {
+  if (last.index < log.base.index || last.term < log.base.term) return undefined;
+  if (termAt(log, last.index) !== last.term) return log.base;
+  const index = Math.min(last.index, log.commitIndex);
+  return { index, term: termAt(log, index)! };
+}
+
 /**
  * Returns whether the entries that were last requested may still be on their way, although `peer` has just replied to a
  * pre-vote. A reply from the same peer would have been queued behind those entries, but one from another peer proves
  * nothing.
  */
-function awaitsFetched({ lastFetch, log, clock, settings }: ServerContext, peer: Address): boolean {
+function awaitsFetched({ lastFetch, log, timeouts, settings }: ServerContext, peer: Address): boolean {
   if (lastFetch?.index !== log.commitIndex) return false;
   const waitMs = peer === lastFetch.peer ? settings.retryMs : settings.snapshotIdleMs;
-  return clock.now() - lastFetch.sinceMs < waitMs;
+  return !timeouts.hasExpired(WORK, waitMs, lastFetch.sinceMs, nodeOf(lastFetch.peer));
 }
 
 export const guards = {

@@ -78,7 +78,7 @@ export const actions = {
   /** Replies to a heartbeat without waiting for the flush, because the reply promises nothing about the disk. */
   answerHeartbeat({ context, event }: Arguments): Effect {
     assertEvent(event, 'heartbeat');
-    const { term, log, leaderCommit } = context;
+    const { term, log, leaderCommit, matched } = context;
     const changes = reportChanges(context);
     const reply: HeartbeatReply = {
       type: 'heartbeatReply',
@@ -86,6 +86,7 @@ export const actions = {
       round: event.round,
       commit: log.commitIndex,
       leaderCommit,
+      ...(matched > log.commitIndex && { received: matched }),
       ...(changes && { changes }),
       ...memberField(context),
     };

@@ -1,11 +1,11 @@
 import { type Effect, persist, send } from '../../actors/core/effects.ts';
-import type { RefusedMessage } from '../../actors/core/node.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
-import { bytesOf, enqueue, takeBatch } from '../replication/sessions/batch.ts';
+import { bytesOf, enqueue, refuse, takeBatch } from '../replication/sessions/batch.ts';
+import { tailFrom } from '../replication/snapshots/snapshot-tail.ts';
 import { latestOf, type Member, membersOf, nodeOfMember } from './configuration.ts';
 import { commitUpTo, notifyCaughtUp } from './delivery-and-compaction.ts';
 import { confirmReads, sendCommitIndex } from './leader-heartbeats.ts';
-import { append, configurationOf, type Entry, entriesFrom, type Log, lastIndex, termAt } from './log.ts';
+import { append, configurationOf, type Entry, entriesFrom, type Log, lastIndex } from './log.ts';
 import type { AppendEntries, Appended, AppendPending, SendSnapshot } from './messages.ts';
 import {
   acknowledgeUpTo,
@@ -27,18 +27,19 @@ import {
   senderOf,
   serverOf,
 } from './server-context.ts';
+import { releaseTail, retainedTermAt } from './snapshot-receivers.ts';
 
 /** How a leader appends entries, sends them, and commits them (thesis, sections 3.5, 3.6.2 and 10.2). */
 export const actions = {
   enqueueProposal({ context, event }: Arguments): Effect | undefined {
     assertEvent(event, 'propose');
     if (enqueue(context.pending, event.client, event.chunk, context.settings)) return requestAppend(context);
-    return send<RefusedMessage>(event.client, { type: 'refused' });
+    return refuse(event);
   },
 
   refuseProposal({ event }: Arguments): Effect {
     assertEvent(event, 'propose');
-    return send<RefusedMessage>(event.client, { type: 'refused' });
+    return refuse(event);
   },
 
   appendPending({ context }: OnlyContext): Effect[] {
@@ -55,7 +56,7 @@ export const actions = {
     progress.isActive = true;
     progress.lastActiveMs = context.clock.now();
     progress.appendedRound = context.round;
-    acknowledgeUpTo(progress, matchOf(context.log, event));
+    acknowledgeUpTo(progress, matchOf(context, event));
     return [...commitAndAppend(context), ...sendEntries(context, member, progress)];
   },
 
@@ -77,8 +78,8 @@ export const actions = {
   },
 
   /**
-   * Resends entries, one message at a time, if a message has seemed lost since the last retry. That interval
-   * allows for the follower's flush, which heartbeat replies do not wait for. Skips inactive followers, to avoid
+   * Resends entries, one message at a time, if a message has seemed lost since the last retry. If the follower has
+   * received it, then its flush is slow or its reply was lost, and a probe is enough. Skips inactive followers, to avoid
    * encoding entries and opening snapshots for a server that is down.
    */
   resendEntries({ context }: OnlyContext): Effect[] {
@@ -88,19 +89,36 @@ export const actions = {
       progress.isOverdue = progress.matchIndex < lastIndex(context.log) && isOvertaken(progress);
       if (!wasOverdue || !progress.isOverdue || !progress.isActive) continue;
       progress.isOverdue = false;
-      probeFrom(progress, firstUnacknowledged(progress));
-      effects.push(...sendEntries(context, member, progress));
+      const probe = probeReceived(context, member, progress);
+      if (probe === undefined) probeFrom(progress, firstUnacknowledged(progress));
+      effects.push(...(probe === undefined ? sendEntries(context, member, progress) : [probe]));
     }
+    releaseTail(context);
     return effects;
   },
 };
+
+/** Asks a follower to acknowledge the entries that it has received. Returns undefined if it lacks the oldest message. */
+function probeReceived(context: ServerContext, member: Member, progress: Progress): Effect | undefined {
+  const { inFlight, receivedIndex: index } = progress;
+  const [oldest] = inFlight;
+  const term = retainedTermAt(context, index);
+  if (oldest === undefined || index < oldest.last || term === undefined) return undefined;
+  const message: AppendEntries = {
+    type: 'probe',
+    term: context.term,
+    previous: { index, term },
+    entries: [],
+  };
+  return sendEarlyInTerm(context, serverOf(member), message);
+}
 
 /**
  * Returns the index up to which a follower's log matches. A snapshot usually reaches beyond the leader's base, and the
  * follower does not need the entries in between. A deposed leader may have another entry at the snapshot's index.
  */
-function matchOf(log: Log, { match, base }: Appended): number {
-  return base !== undefined && termAt(log, base.index) === base.term ? base.index : match;
+function matchOf(context: ServerContext, { match, base }: Appended): number {
+  return base !== undefined && retainedTermAt(context, base.index) === base.term ? base.index : match;
 }
 
 /** Appends an entry to the leader's log and replicates it. A sole voter commits it immediately. */
@@ -179,11 +197,9 @@ function sendEntries(context: ServerContext, member: Member, progress: Progress)
       break;
     if (progress.inFlightBytes >= settings.inFlightBytesMax) break;
     const previous = progress.nextIndex - 1;
-    const previousTerm = termAt(log, previous);
+    const previousTerm = retainedTermAt(context, previous);
     if (previousTerm === undefined) return [...effects, offerSnapshot(context, member, progress)];
-    const entries = awaitsSnapshot
-      ? []
-      : entriesFrom(log, progress.nextIndex, last, settings.catchUpBytesMax, context.readEntry);
+    const entries = awaitsSnapshot ? [] : retainedFrom(context, progress.nextIndex);
     const message: AppendEntries = {
       type: entries.length > 0 ? 'appendEntries' : 'probe',
       term,
@@ -199,12 +215,21 @@ function sendEntries(context: ServerContext, member: Member, progress: Progress)
   return effects;
 }
 
+/** Returns the entries for one message, from the tail or from the log. */
+function retainedFrom({ log, tail, settings, readEntry }: ServerContext, first: number): Entry[] {
+  if (first > log.base.index)
+    return entriesFrom(log, first, lastIndex(log), settings.catchUpBytesMax, readEntry);
+  return tailFrom(tail, first, settings.catchUpBytesMax).map(({ previousTerm: _, ...entry }) => entry);
+}
+
 /**
  * Has the replica send a snapshot to a follower whose missing entries are compacted. Replication resumes at
  * the start of the log, once a probe shows that the follower has installed the snapshot.
  */
 function offerSnapshot(context: ServerContext, member: Member, progress: Progress): Effect {
-  progress.snapshotIndex = context.log.base.index;
+  const { matchIndex, snapshotIndex } = progress;
+  const isInTransit = matchIndex < snapshotIndex && retainedTermAt(context, snapshotIndex) !== undefined;
+  if (!isInTransit) progress.snapshotIndex = context.log.base.index;
   probeFrom(progress, progress.snapshotIndex + 1);
   return send<SendSnapshot>(context.replica, {
     type: 'sendSnapshot',

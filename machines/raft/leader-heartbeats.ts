@@ -2,18 +2,20 @@ import { type Effect, send, sendLazily } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import type { ReadConfirmed } from '../replication/replica-messages.ts';
 import { type Member, nodeOfMember } from './configuration.ts';
-import { configurationOf, termAt } from './log.ts';
+import { configurationOf } from './log.ts';
 import type { Commit, Heartbeat, WaitingRead } from './messages.ts';
 import { acknowledgedRound, hasCommittedInTerm, hasValidLease } from './rules/read-index.ts';
 import {
   type Arguments,
   hasQuorum,
+  isActive,
   type OnlyContext,
   type ServerContext,
   sendEarlyInTerm,
   senderOf,
   serverOf,
 } from './server-context.ts';
+import { retainedTermAt } from './snapshot-receivers.ts';
 
 /**
  * Heartbeat rounds. The replies let the leader verify that it still has a quorum (check-quorum, thesis,
@@ -41,6 +43,7 @@ export const actions = {
       // These values decrease if the follower has restarted.
       progress.commitIndex = event.commit;
       progress.leaderCommit = event.leaderCommit;
+      progress.receivedIndex = event.received ?? Math.min(event.commit, context.log.commitIndex);
       progress.round = event.round;
     }
     const { changes } = event;
@@ -85,12 +88,9 @@ function startRound(context: ServerContext, members: Iterable<Member>): Effect[]
   context.roundsMs.set(context.round, context.clock.now());
   const message: Heartbeat = { type: 'heartbeat', term: context.term, round: context.round };
   return Array.from(members, (member) => {
-    const isFirstIncarnation = member === nodeOfMember(member);
-    return sendEarlyInTerm(
-      context,
-      serverOf(member),
-      isFirstIncarnation ? message : { ...message, to: member },
-    );
+    const addressed = member === nodeOfMember(member) ? message : { ...message, to: member };
+    const marked = isActive(context, member) ? addressed : { ...addressed, isUnheard: true };
+    return sendEarlyInTerm(context, serverOf(member), marked);
   });
 }
 
@@ -103,7 +103,7 @@ export function sendCommitIndex(context: ServerContext): Effect[] {
   const { log, term } = context;
   const index = log.commitIndex;
   return [...context.progress].flatMap(([member, progress]) => {
-    const matchTerm = termAt(log, progress.matchIndex);
+    const matchTerm = retainedTermAt(context, progress.matchIndex);
     // A follower that has suspected this leader has forgotten how far its log matches, and cannot commit beyond that.
     const isInformed =
       progress.leaderCommit >= index && progress.commitIndex >= Math.min(index, progress.matchIndex);

@@ -1,4 +1,5 @@
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { WORK } from '../../actors/core/timeouts.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { isVoter, latestOf, type Member, nodeOfMember } from './configuration.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
@@ -8,10 +9,14 @@ import {
   isActive,
   type OnlyContext,
   type ServerContext,
+  sendEarlyInTerm,
   serverOf,
 } from './server-context.ts';
 
-/** Leadership transfer, on request, or when the leader resigns, is no longer a voter, or its data differs (thesis, section 3.10). */
+/**
+ * Leadership transfer (thesis, section 3.10). The leader transfers on request, and when it resigns, is no longer a voter,
+ * has differing data, or has a much slower disk than a majority.
+ */
 export const actions = {
   beginTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
@@ -22,6 +27,13 @@ export const actions = {
 
   beginHandOver({ context }: OnlyContext): void {
     context.transferTo = soundSuccessor(context);
+    context.timeouts.slowDisk.noteHandOver();
+  },
+
+  noteTransferProgress({ context }: OnlyContext): void {
+    const matchIndex = successorMatchIndex(context);
+    if (matchIndex !== context.transferProgress?.matchIndex)
+      context.transferProgress = { matchIndex, sinceMs: context.clock.now() };
   },
 
   refuseTransfer({ context, event }: Arguments): void {
@@ -32,7 +44,7 @@ export const actions = {
 
   /**
    * Sends TimeoutNow once the successor has the whole log and can therefore win every vote. Nothing is
-   * appended during a transfer.
+   * appended during a transfer. The message does not wait for the flush, because this server's disk may have stopped.
    */
   sendTimeoutNow({ context }: OnlyContext): Effect[] {
     const { transferTo, progress, log, term } = context;
@@ -41,11 +53,12 @@ export const actions = {
     // (section 6.4.1).
     context.leaseUntilMs = Number.NEGATIVE_INFINITY;
     context.hasSentTimeoutNow = true;
-    return [send<TimeoutNow>(serverOf(transferTo), { type: 'timeoutNow', term })];
+    return [sendEarlyInTerm<TimeoutNow>(context, serverOf(transferTo), { type: 'timeoutNow', term })];
   },
 
   abortTransfer({ context }: OnlyContext): void {
     context.transferTo = undefined;
+    context.transferProgress = undefined;
     context.transfer = 'failed';
   },
 
@@ -78,9 +91,15 @@ export const guards = {
     const successor = successorOf(context, event.to);
     return successor !== undefined && isActive(context, successor);
   },
-  /** True if the local replica differs from the majority, and a voter whose replica does not can take over. */
-  mustHandOver: ({ context }: OnlyContext) =>
-    context.agreement?.isOutvoted === true && soundSuccessor(context) !== undefined,
+  /** The limit of a transfer counts only the time in which the successor's log has not grown. */
+  mayTransferSucceed: ({ context }: OnlyContext) => {
+    const { transferTo, transferProgress, timeouts, settings, clock } = context;
+    if (successorMatchIndex(context) !== transferProgress!.matchIndex) return true;
+    const limitMs = timeouts.limitMs(WORK, 0, nodeOfMember(transferTo!));
+    return limitMs > settings.electionTimeoutMs && clock.now() - transferProgress!.sinceMs < limitMs;
+  },
+  /** True if the local replica differs from the majority or the local disk is slow, and a better voter can take over. */
+  mustHandOver: ({ context }: OnlyContext) => soundSuccessor(context) !== undefined,
   isLeaving: ({ context }: OnlyContext) => isLeaving(context),
 };
 
@@ -96,20 +115,26 @@ function successorOf(context: ServerContext, node: string | undefined): Member |
     : latestOf(configurationOf(context.log).voters, node);
 }
 
+function successorMatchIndex({ progress, transferTo }: ServerContext): number {
+  return progress.get(transferTo!)?.matchIndex ?? 0;
+}
+
+/** Returns the voter to which this leader must hand over, if any. */
 function soundSuccessor(context: ServerContext): Member | undefined {
-  const { agreement, progress, log } = context;
-  const successor = mostUpToDateVoter(context);
+  const { agreement, timeouts, progress, log } = context;
+  const candidates = agreement?.isOutvoted ? agreement.successors : timeouts.slowDisk.successors;
+  if (candidates.length === 0) return undefined;
+  const successor = mostUpToDateVoter(context, candidates);
   if (successor === undefined || !isActive(context, successor)) return undefined;
   // Commands are blocked during the transfer, so it must not wait for a snapshot.
-  if (progress.get(successor)!.matchIndex < log.base.index) return undefined;
-  return agreement?.successors.includes(nodeOfMember(successor)) ? successor : undefined;
+  return progress.get(successor)!.matchIndex < log.base.index ? undefined : successor;
 }
 
 /**
  * Returns the other voter with the highest matchIndex, preferring active voters to those that may be down. Omits the
  * voters whose data differs from the majority's.
  */
-function mostUpToDateVoter(context: ServerContext): Member | undefined {
+function mostUpToDateVoter(context: ServerContext, among?: readonly string[]): Member | undefined {
   const { log, member, progress } = context;
   const score = (other: Member) => {
     const { matchIndex = 0 } = progress.get(other) ?? {};
@@ -117,5 +142,6 @@ function mostUpToDateVoter(context: ServerContext): Member | undefined {
   };
   return configurationOf(log)
     .voters.filter((other) => other !== member && !context.agreement?.isPeerOutvoted(nodeOfMember(other)))
+    .filter((other) => among?.includes(nodeOfMember(other)) ?? true)
     .sort((a, b) => score(b) - score(a))[0];
 }

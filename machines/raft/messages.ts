@@ -95,6 +95,8 @@ export type Heartbeat = {
   readonly round: number;
   /** The addressed member. Set only if its node has lost a journal. */
   readonly to?: Member;
+  /** Set if the leader has had no reply from the receiver for an election timeout, and so sends it no entries. */
+  readonly isUnheard?: true;
 };
 /**
  * `commit` is the follower's commit index. `leaderCommit` is the last commit index that the follower received
@@ -106,6 +108,8 @@ export type HeartbeatReply = FromMember & {
   readonly round: number;
   readonly commit: number;
   readonly leaderCommit: number;
+  /** The index up to which the follower has received the leader's entries, on disk or not. Defaults to `commit`. */
+  readonly received?: number;
   /** Digests of the recent changes made by the sender's replica. */
   readonly changes?: AgreementReport;
 };
@@ -119,9 +123,9 @@ export type Commit = {
   readonly index: number;
   readonly match: Position;
 };
-/** Requests the committed entries after `previous`. Sent by a server that has no contact with a leader. */
-export type Fetch = { readonly type: 'fetch'; readonly previous: Position };
-/** Committed entries to append after `previous`; `commit` is the sender's commit index. */
+/** Requests the committed entries after `previous`. Sent by a server that has no contact with a leader. Its log ends at `last`. */
+export type Fetch = { readonly type: 'fetch'; readonly previous: Position; readonly last: Position };
+/** Committed entries to append after `previous`, which is committed too. `commit` is the sender's commit index. */
 export type Fetched = {
   readonly type: 'fetched';
   readonly term: number;

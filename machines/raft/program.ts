@@ -1,5 +1,5 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
-import { Timeouts } from '../../actors/core/timeouts.ts';
+import { ATTEMPT, RESEND, SILENCE, spreadOf, Timeouts, WORK } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
@@ -7,6 +7,7 @@ import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastDeployedSlot, lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
+import { REPLICA_TIME_LIMITS } from '../replication/settings.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
@@ -83,6 +84,25 @@ export const program: LoadProgram = async (world, options) => {
     return member === undefined || knownConfiguration()?.voters.includes(member) !== true;
   };
   const current = (): readonly string[] => members()?.members ?? nodes;
+  const voters = (): readonly string[] => members()?.voterSets?.[0] ?? nodes;
+  const timeouts = new Timeouts({
+    clock,
+    peers: current,
+    voters,
+    delays: {
+      ...REPLICA_TIME_LIMITS,
+      'server.follower': {
+        electionTimeoutMs: SILENCE,
+        electionSpreadMs: spreadOf(settings.electionSpreadMs),
+      },
+      'server.candidate.preVote': {
+        candidacyMs: { awaits: 'majority', settingMs: settings.electionTimeoutMs },
+      },
+      'server.candidate.vote': { candidacyMs: { ...ATTEMPT, settingMs: settings.electionTimeoutMs } },
+      'server.leader': { electionTimeoutMs: RESEND, quorumTimeoutMs: WORK },
+      server: { retryMs: RESEND },
+    },
+  });
   const programs = await programsOf(
     applications,
     { leaderRole: 'server', electionTimeoutMs: settings.electionTimeoutMs },
@@ -94,11 +114,7 @@ export const program: LoadProgram = async (world, options) => {
     roles: { ...ROLES, ...programs.roles },
     keepAlives: ['heartbeat', 'heartbeatReply', 'digests', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'server',
-    timeouts: new Timeouts({
-      clock,
-      delays: { server: ['electionTimeoutMs', 'quorumTimeoutMs', 'retryMs'], primary: ['retryMs'] },
-      peers: current,
-    }),
+    timeouts,
     members,
     isRepairing,
     start: [
@@ -109,6 +125,7 @@ export const program: LoadProgram = async (world, options) => {
           settings,
           random,
           clock,
+          timeouts,
           records,
           readEntry: (position) => readEntry(journal.settled ?? journal, position),
           agreement: state.agreement,
@@ -131,11 +148,12 @@ export const program: LoadProgram = async (world, options) => {
           node,
           settings,
           state,
+          timeouts,
           readClock: clockReader(world),
           initialConfiguration: initialConfiguration(nodes),
           programs: Object.keys(programs.roles),
           onSaved,
-          members: () => ({ all: current(), voters: members()?.voterSets?.[0] ?? nodes }),
+          members: () => ({ all: current(), voters: voters() }),
         } satisfies ReplicaInput,
       },
       ...programs.start,

@@ -23,6 +23,8 @@ export interface Progress {
   inFlightBytes: number;
   /** True if a message seemed lost at the last retry, and the follower has not replied to AppendEntries since. */
   isOverdue: boolean;
+  /** The index up to which the follower has last reported to have the entries, although perhaps not on disk. */
+  receivedIndex: number;
   /** The log's base when the follower was last offered a snapshot. Until its log matches there, it gets no entries. */
   snapshotIndex: number;
   /** Whether the follower has replied to any message since the last quorum check. */
@@ -57,6 +59,7 @@ export function unknownProgress(last: number, nowMs: number): Progress {
     inFlight: [],
     inFlightBytes: 0,
     isOverdue: false,
+    receivedIndex: 0,
     snapshotIndex: 0,
     isActive: true,
     lastActiveMs: nowMs,

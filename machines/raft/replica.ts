@@ -27,7 +27,7 @@ import type { Digests, Durable, HandOver, Installed, RaftReplicaMessage } from '
 import { type Anchor, anchorAfter, LOG_ENTRIES_MAX, toAnchor } from './records.ts';
 import type { RaftSettings } from './settings.ts';
 
-export interface ReplicaInput extends Partial<Pick<ReplicaContext, 'onSaved' | 'members'>> {
+export interface ReplicaInput extends Partial<Pick<ReplicaContext, 'onSaved' | 'members' | 'timeouts'>> {
   readonly node: string;
   readonly settings: RaftSettings;
   readonly state: ReplicatedState;
@@ -68,6 +68,12 @@ export const replica: Statechart<
     ...replay.guards,
     ...snapshots.guards,
     ...writing.guards,
+    /** True if the local log has all entries of the snapshot after all, and the replica can apply them. */
+    makesSnapshotNeedless: ({ context, event }: Arguments) =>
+      event.type === 'committed' &&
+      event.first + event.entries.length > context.state.installing! &&
+      !snapshots.isSwitching(context) &&
+      !isBlocked(context),
     isUnblocked: ({ context }: OnlyContext) => !isBlocked(context),
   },
   actions: {
@@ -149,7 +155,13 @@ export const replica: Statechart<
          * Installs a snapshot, because the replica is too far behind for the log. Entries that arrive
          * meanwhile are requested again afterwards.
          */
-        installing,
+        installing: {
+          ...installing,
+          on: {
+            ...installing.on,
+            committed: { guard: 'makesSnapshotNeedless', target: 'catchingUp', actions: 'abortInstall' },
+          },
+        },
       },
     },
     writeBehind,
@@ -180,6 +192,9 @@ export const replica: Statechart<
   },
   on: {
     request: { actions: 'submit' },
+    inquiry: { actions: 'answerInquiry' },
+    relay: { actions: 'relay' },
+    proposalRefused: { actions: 'rejectProposal' },
     follow: { actions: 'follow' },
     pollFeed: { actions: 'pollFeed' },
     endFeed: { actions: 'endFeed' },

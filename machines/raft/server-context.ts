@@ -1,11 +1,13 @@
 import { type Address, addressOf, type Message, nodeOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send, sendEarly } from '../../actors/core/effects.ts';
+import { Timeouts, WORK } from '../../actors/core/timeouts.ts';
 import type { Clock, Random } from '../../actors/core/world.ts';
 import type { Agreement } from '../replication/agreement/agreement.ts';
 import { nothingPending, type Pending } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
+import { emptyTail, type SnapshotTail } from '../replication/snapshots/snapshot-tail.ts';
 import { type Member, membersOf, nodeOfMember, type Target } from './configuration.ts';
-import { commitTo, configurationAt, configurationOf, type Log, type ReadEntry } from './log.ts';
+import { commitTo, configurationAt, configurationOf, type Entry, type Log, type ReadEntry } from './log.ts';
 import type { ServerMessage, WaitingRead } from './messages.ts';
 import type { Progress } from './progress.ts';
 import type { ServerRecords } from './records.ts';
@@ -19,6 +21,8 @@ export interface ServerInput {
   readonly settings: RaftSettings;
   readonly random: Random;
   readonly clock: Pick<Clock, 'now'>;
+  /** Adapts the time limits to the measured times. If absent, they keep the lengths of their settings. */
+  readonly timeouts?: Timeouts;
   readonly records: ServerRecords;
   /** Reads unloaded entries from the journal. If absent, the whole log stays in memory. */
   readonly readEntry?: ReadEntry;
@@ -45,6 +49,7 @@ export interface ServerContext {
   readonly settings: RaftSettings;
   readonly random: Random;
   readonly clock: Pick<Clock, 'now'>;
+  readonly timeouts: Timeouts;
   readonly self: Address;
   readonly replica: Address;
   readonly isFirstLeader: boolean;
@@ -105,11 +110,15 @@ export interface ServerContext {
   askedSnapshotMs: number;
   /** The last request for the committed entries after `index`. */
   lastFetch: { readonly peer: Address; readonly index: number; readonly sinceMs: number } | undefined;
+  /** The number of consecutive heartbeats that have said that the leader does not hear this server. */
+  unheardRounds: number;
   /** When the replica's digests were last reported to the leader. */
   changesReportedMs: number;
 
   // Leader state.
   readonly progress: Map<string, Progress>;
+  /** Compacted entries that the receiver of a snapshot still needs. The last one is the base of the log. */
+  tail: SnapshotTail<Entry & { readonly previousTerm: number }>;
   pending: Pending;
   appendRequested: boolean;
   /**
@@ -136,6 +145,8 @@ export interface ServerContext {
   hasSentTimeoutNow: boolean;
   /** The successor, while a leadership transfer is in progress. */
   transferTo: Member | undefined;
+  /** During a transfer: how far the successor's log matches, and since when. */
+  transferProgress: { readonly matchIndex: number; readonly sinceMs: number } | undefined;
   /** The highest number of an administrator request accepted in this term. */
   request: number;
   /** The outcome of the last request to transfer leadership. */
@@ -168,6 +179,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     settings,
     random,
     clock,
+    timeouts: input.timeouts ?? Timeouts.fixed(clock),
     self: addressOf(node, 'server'),
     replica: addressOf(node, 'replica'),
     isFirstLeader,
@@ -198,8 +210,10 @@ export function newServerContext(input: ServerInput): ServerContext {
     leaderCommit: 0,
     askedSnapshotMs: Number.NEGATIVE_INFINITY,
     lastFetch: undefined,
+    unheardRounds: 0,
     changesReportedMs: Number.NEGATIVE_INFINITY,
     progress: new Map(),
+    tail: emptyTail(),
     pending: nothingPending(),
     appendRequested: false,
     termStartIndex: 0,
@@ -211,6 +225,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     leaseUntilMs: Number.NEGATIVE_INFINITY,
     hasSentTimeoutNow: false,
     transferTo: undefined,
+    transferProgress: undefined,
     request: 0,
     transfer: undefined,
     target: undefined,
@@ -246,9 +261,10 @@ export function hasVote({ hasLostJournal, log, member }: ServerContext): boolean
 }
 
 /** Returns whether `other` has acknowledged a heartbeat or entries within the last election timeout. */
-export function isActive({ progress, clock, settings }: ServerContext, other: Member): boolean {
+export function isActive({ progress, timeouts, settings }: ServerContext, other: Member): boolean {
   const lastActiveMs = progress.get(other)?.lastActiveMs;
-  return lastActiveMs !== undefined && clock.now() - lastActiveMs < settings.electionTimeoutMs;
+  if (lastActiveMs === undefined) return false;
+  return !timeouts.hasExpired(WORK, settings.electionTimeoutMs, lastActiveMs, nodeOfMember(other));
 }
 
 /** Returns whether the members that satisfy `agrees` form a quorum of the current configuration. */

@@ -241,8 +241,13 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
               },
             },
             toSuccessor: {
-              entry: 'sendTimeoutNow',
-              after: { electionTimeoutMs: { target: 'no', actions: ['abortTransfer', 'appendPending'] } },
+              entry: ['noteTransferProgress', 'sendTimeoutNow'],
+              after: {
+                electionTimeoutMs: [
+                  { guard: 'mayTransferSucceed', target: 'toSuccessor', reenter: true },
+                  { target: 'no', actions: ['abortTransfer', 'appendPending'] },
+                ],
+              },
             },
           },
         },
@@ -314,7 +319,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
       {
         target: '.follower.following',
         reenter: true,
-        actions: ['adoptTerm', 'followLeader', 'answerHeartbeat', 'askSnapshot'],
+        actions: ['adoptTerm', 'followLeader', 'answerHeartbeat', 'askSnapshot', 'fetchIfUnheard'],
       },
     ],
     appendEntries: APPEND_ENTRIES,

@@ -6,14 +6,14 @@ export interface RaftSettings extends ReplicaSettings, PendingSettings {
   /** Interval between the leader's heartbeats. */
   readonly heartbeatMs: number;
   /**
-   * Election timeout. After this long without contact with a leader, a server may start an election and vote
+   * Lower bound of the election timeout, which follows the measured times. After this long without contact with a leader, a server may start an election and vote
    * for other candidates. If the leader's thread exits or its connection closes, a server does not wait this long, unless
    * `reads` is `lease`.
    */
   readonly electionTimeoutMs: number;
   /** Maximum random delay added to the election timeout. */
   readonly electionSpreadMs: number;
-  /** A leader steps down if no majority has replied for this long. */
+  /** A leader steps down if no majority has replied for at least this long. */
   readonly quorumTimeoutMs: number;
   /**
    * Maximum number of unacknowledged AppendEntries messages per follower. `inFlightBytesMax` limits their

@@ -35,6 +35,18 @@ export class AbsentApplicationError extends SynodError {
   }
 }
 
+/** A warning: the cluster has written more during a snapshot transfer than it keeps for the receiver. */
+export class CannotCatchUpError extends SynodError {
+  constructor(node: string, bytesMax: number, setting: string) {
+    super(
+      'SYNOD_CANNOT_CATCH_UP',
+      `node ${node} cannot catch up, because it has fallen more than ${Math.round(bytesMax)} bytes of log behind since its ` +
+        'snapshot began. It needs another snapshot. If this warning repeats, give the node a faster link or disk, ' +
+        `reduce the writes until it has caught up, or raise the setting ${setting}`,
+    );
+  }
+}
+
 export const REPLICAS_DIFFER = 'SYNOD_REPLICAS_DIFFER';
 const HOW_TO_REBUILD = '(docs/protocols/applications.md#replicas-that-differ)';
 

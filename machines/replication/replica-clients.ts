@@ -1,6 +1,7 @@
-import { addressOf, type Received } from '../../actors/core/address.ts';
-import { type Effect, send } from '../../actors/core/effects.ts';
+import { type Address, addressOf, type Message, nodeOf, type Received } from '../../actors/core/address.ts';
+import { type Effect, send, sendEarly } from '../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../actors/core/node.ts';
+import { WORK } from '../../actors/core/timeouts.ts';
 import { sizeMark } from '../shared/limits.ts';
 import { splitResults } from '../shared/refusal.ts';
 import {
@@ -10,21 +11,32 @@ import {
   screenedUpdateOf,
   screenOutcome,
 } from './agreement/differing-calls.ts';
-import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from './replica-context.ts';
+import {
+  assertReplicaEvent,
+  type ReplicaArguments,
+  type ReplicaContext,
+  type ReturnPath,
+} from './replica-context.ts';
 import type { ConfirmRead, Leadership, Propose } from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { Batch } from './sessions/batch.ts';
 import type {
   Answers,
   Followed,
+  Forwarded,
+  Inquiry,
+  InquiryReply,
   Outcome,
+  Relay,
+  Relayed,
   ReplicaStatus,
   Reply,
   Request,
   StatusRequest,
 } from './sessions/client-messages.ts';
-import { stampClaims } from './sessions/command.ts';
+import { rangeOf, stampClaims } from './sessions/command.ts';
 import type { KeyStamp } from './sessions/key-claim.ts';
+import { noteOutcome, noteProposed, noteRefused, proposedEnd } from './sessions/proposed-operations.ts';
 import type { WaitingQuery, Watcher } from './sessions/queries.ts';
 import { isThrottled, roundBytes } from './throttle.ts';
 import { answerFeeds } from './watches/replica-feeds.ts';
@@ -39,26 +51,56 @@ const CLIENTS_MAX = 65_536;
 const FORWARDED_MAX = 256;
 const FORWARDED_LISTS = 5;
 
-/** The number of rounds after which an unconfirmed query is dropped. Clients retry sooner than that. */
+/** The number of rounds after which an unconfirmed query is dropped, unless responses are slow. A round lasts about 40 ms. */
 const UNCONFIRMED_AGE_MAX = 25;
+const ROUND_MS = 40;
 
 /** The client-facing actions of a replica: forwarding commands, and answering queries. */
 export const actions = {
   submit({ context, event }: ReplicaArguments): Effect | undefined {
     assertReplicaEvent(event, 'request');
     const { chunk, key } = event;
-    const client = event.client ?? event.from;
+    const request: Request = { type: 'request', chunk, key, ...returnPathOf(context, event) };
     // Queue behind held requests of the same session. Overtaking them would be rejected as a gap.
-    if (context.held.has(key) || !admits(context, chunk))
-      return hold(context, { type: 'request', chunk, key, client });
+    if (context.held.has(key) || !admits(context, chunk)) return hold(context, request);
     // Drop a request that was forwarded to a deposed leader. The client will find the new one.
     if (event.client !== undefined && context.leader !== context.node) return undefined;
-    return forward(context, { type: 'request', chunk, key, client });
+    return forward(context, request);
+  },
+
+  answerInquiry({ context, event }: ReplicaArguments): Effect | undefined {
+    assertReplicaEvent(event, 'inquiry');
+    const { node, leader, held, proposed } = context;
+    const { id, session, first } = event;
+    const path = returnPathOf(context, event);
+    const reply = (fields: Pick<InquiryReply, 'missing'>): Effect =>
+      respond<InquiryReply>(context, path, { type: 'inquiryReply', id, ...fields });
+    // Without a leader, a reply would keep the client from trying other nodes.
+    if (held.has(session)) return leader === undefined ? undefined : reply({});
+    if (leader === undefined || leader === node)
+      return reply({ missing: proposedEnd(proposed, session, first) });
+    if (event.client !== undefined) return undefined;
+    return send<Inquiry>(addressOf(leader, 'replica'), { type: 'inquiry', id, session, first, ...path });
+  },
+
+  /** Does not wait for the flush, because the response depends only on the disks of the leader and its majority. */
+  relay({ event }: ReplicaArguments): Effect {
+    assertReplicaEvent(event, 'relay');
+    return sendEarly<Message & Relayed>(event.client, { ...event.message, relayedFrom: nodeOf(event.from) });
+  },
+
+  rejectProposal({ context, event }: ReplicaArguments): Effect {
+    assertReplicaEvent(event, 'proposalRefused');
+    const range = rangeOf(event.chunk);
+    if (range !== undefined) noteRefused(context.proposed, range.session, range.first);
+    return reject(event.client);
   },
 
   noteLeadership({ context, event }: ReplicaArguments): Effect[] {
     assertReplicaEvent(event, 'leadership');
     context.leader = event.leader;
+    // The leader of another term may have dropped them.
+    context.proposed.clear();
     const notifications = context.programs.map((role) =>
       send(addressOf(context.node, role), leadershipOf(context)),
     );
@@ -69,7 +111,11 @@ export const actions = {
     context.held = new Map();
     context.heldBytes = 0;
     const confirmRequests = [...context.unconfirmed.keys()].flatMap((ticket) => askLeader(context, ticket));
-    return [...effects, ...requests.map((request) => forward(context, request)), ...confirmRequests];
+    return [
+      ...effects,
+      ...requests.flatMap((request) => forward(context, request) ?? []),
+      ...confirmRequests,
+    ];
   },
 
   /** Starts a throttle round, and admits held requests round-robin by session. */
@@ -82,7 +128,8 @@ export const actions = {
       context.held.delete(key);
       if (requests.length > 0) context.held.set(key, requests);
       context.heldBytes -= request.chunk.byteLength;
-      effects.push(forward(context, request));
+      const effect = forward(context, request);
+      if (effect !== undefined) effects.push(effect);
     }
     return effects;
   },
@@ -126,9 +173,12 @@ export const actions = {
 
   /** Drops queries whose confirmation request or response was lost. Their clients have already retried. */
   expireUnconfirmed({ context }: Pick<ReplicaArguments, 'context'>): void {
+    if (context.unconfirmed.size === 0) return;
+    // A confirmation takes up to two round trips, and may wait for the round that is under way.
+    const ageMax = UNCONFIRMED_AGE_MAX + Math.floor((2 * context.timeouts.limitMs(WORK, 0)) / ROUND_MS);
     for (const [ticket, unconfirmed] of context.unconfirmed) {
       unconfirmed.age += 1;
-      if (unconfirmed.age > UNCONFIRMED_AGE_MAX) context.unconfirmed.delete(ticket);
+      if (unconfirmed.age > ageMax) context.unconfirmed.delete(ticket);
     }
   },
 
@@ -157,6 +207,7 @@ export function admitNext({ state, rollout }: ReplicaContext, batch: Batch): boo
 export function applyNext(context: ReplicaContext, batch: Batch, anchor?: unknown): Effect[] {
   const { state } = context;
   return state.apply(state.applied + 1, batch, anchor).flatMap((applied, position) => {
+    noteOutcome(context.proposed, applied);
     const outcome = screenOutcome(context, batch[position]!, applied);
     return outcome === undefined ? [] : replyTo(context, outcome);
   });
@@ -234,20 +285,48 @@ function hold(context: ReplicaContext, request: Request): Effect | undefined {
   return undefined;
 }
 
-/** Forwards a request to the leader role on this node, or to the replica on the leader's node. */
-function forward(context: ReplicaContext, request: Request): Effect {
-  const { node, leader, clients } = context;
+function returnPathOf(
+  { self }: ReplicaContext,
+  message: Received<Message & Forwarded>,
+): Forwarded & ReturnPath {
+  const relay = message.needsRelay ? self : message.relay;
+  return { client: message.client ?? message.from, ...(relay && { relay }) };
+}
+
+/** Sends a response to a client, if necessary through the replica that has forwarded the request. */
+function respond<M extends Message>(
+  { self }: ReplicaContext,
+  { client, relay }: ReturnPath,
+  message: M,
+): Effect {
+  if (relay === undefined || relay === self) return send(client, message);
+  return send<Relay>(relay, { type: 'relay', client, message, ...(message.isLarge && { isLarge: true }) });
+}
+
+/**
+ * Forwards a request to the leader role on this node, or to the replica on the leader's node. The leader's replica drops
+ * the copy of operations that are still under way.
+ */
+function forward(context: ReplicaContext, request: Request): Effect | undefined {
+  const { node, leader, clients, proposed } = context;
   if (leader !== node) {
     const latest = context.forwarded[0]!;
     if (latest.length < FORWARDED_MAX) latest.push(request);
     return send<Request>(addressOf(leader!, 'replica'), request);
   }
   const client = request.client!;
+  const range = rangeOf(request.chunk);
+  if (range !== undefined && proposedEnd(proposed, range.session, range.first) >= range.end) {
+    // The client may have moved to another node.
+    if (clients.has(request.key)) clients.set(request.key, { client, relay: request.relay });
+    return undefined;
+  }
   if (mustWait(context, request.chunk)) return reject(client);
   const chunk = screenChunk(context, context.state.known.rejectOthers(request.chunk));
   if (chunk === undefined) return reject(client);
   clients.delete(request.key);
-  clients.set(request.key, client);
+  clients.set(request.key, { client, relay: request.relay });
+  if (range !== undefined) noteProposed(proposed, range.session, range);
   if (clients.size > CLIENTS_MAX) for (const key of clients.keys()) if (clients.delete(key)) break;
   const { known } = context.state;
   const timed = known.hasAny(chunk, known.timed) ? known.timed : undefined;
@@ -288,7 +367,7 @@ function mustWait({ closing, state }: ReplicaContext, chunk: Uint8Array): boolea
  * to clients, so their requests may be lost when the leader changes.
  */
 function rejectWaiting({ clients }: ReplicaContext): Effect[] {
-  const waiting = new Set(clients.values());
+  const waiting = new Set(Array.from(clients.values(), ({ client }) => client));
   clients.clear();
   return Array.from(waiting, reject);
 }
@@ -301,14 +380,14 @@ function replyTo(context: ReplicaContext, outcome: Outcome): Effect[] {
     if (context.closing?.barrier === outcome.nonce) context.closing.barrier = undefined;
     return [];
   }
-  const client = context.clients.get(outcome.kind === 'opened' ? outcome.nonce : outcome.session);
+  const path = context.clients.get(outcome.kind === 'opened' ? outcome.nonce : outcome.session);
   if (outcome.kind === 'opened') context.clients.delete(outcome.nonce);
   if (outcome.kind === 'closed') context.clients.delete(outcome.session);
-  if (client === undefined) return [];
-  if (outcome.kind !== 'results') return [send<Reply>(client, { type: 'reply', outcome })];
+  if (path === undefined) return [];
+  if (outcome.kind !== 'results') return [respond<Reply>(context, path, { type: 'reply', outcome })];
   const { kind, session, first } = outcome;
   return splitResults(outcome).map(({ from, bytes, listed }) =>
-    send<Reply>(client, {
+    respond<Reply>(context, path, {
       type: 'reply',
       outcome: { kind, session, first: first + from, ...listed },
       ...sizeMark(bytes),
@@ -316,7 +395,7 @@ function replyTo(context: ReplicaContext, outcome: Outcome): Effect[] {
   );
 }
 
-function reject(client: `${string}/${string}`): Effect {
+function reject(client: Address): Effect {
   return send<RefusedMessage>(client, { type: 'refused' });
 }
 

@@ -1,9 +1,11 @@
 import type { Address, Received } from '../../actors/core/address.ts';
 import type { DoneEvent, PersistedEvent } from '../../actors/core/effects.ts';
+import { Timeouts } from '../../actors/core/timeouts.ts';
 import type {
   AskVersions,
   Close,
   Leadership,
+  ProposalRefused,
   ReadConfirmed,
   SnapshotOffer,
   SnapshotPiece,
@@ -12,6 +14,7 @@ import type {
 import type { ReplicatedState } from './replicated-state.ts';
 import type { ClientMessage, Request } from './sessions/client-messages.ts';
 import type { ClockReading, Moment } from './sessions/key-claim.ts';
+import type { ProposedOperations } from './sessions/proposed-operations.ts';
 import type { WaitingQuery, Watcher } from './sessions/queries.ts';
 import type { ReplicaSettings } from './settings.ts';
 import type { NodeVersions, RolloutMembers } from './versions/rollout-rules.ts';
@@ -29,6 +32,13 @@ export interface LogSize {
  * the store write.
  */
 export const UNWRITTEN_SHARE = 1 / 4;
+
+/** Where the responses to a client go. */
+export interface ReturnPath {
+  readonly client: Address;
+  /** The replica that passes them on, if the client may be cut off from this node. */
+  readonly relay?: Address | undefined;
+}
 
 export interface UnconfirmedQuery {
   readonly query: WaitingQuery;
@@ -55,6 +65,7 @@ export interface ReplicaContext {
   readonly node: string;
   readonly self: Address;
   readonly settings: ReplicaSettings;
+  readonly timeouts: Timeouts;
   readonly state: ReplicatedState;
   /** Reads the clock by which idempotency keys age while this node is the leader. */
   readonly readClock: () => ClockReading;
@@ -71,7 +82,8 @@ export interface ReplicaContext {
   /**
    * The clients waiting for replies, keyed by session number, or by nonce while the session is being opened.
    */
-  readonly clients: Map<number | string, Address>;
+  readonly clients: Map<number | string, ReturnPath>;
+  readonly proposed: ProposedOperations;
   /**
    * Requests waiting for a leader to be known or for the next throttle round, keyed by session number or
    * nonce.
@@ -133,15 +145,17 @@ export function newReplicaContext(
     ReplicaContext,
     'node' | 'self' | 'settings' | 'state' | 'readClock' | 'unwrittenMax' | 'leaderRole'
   > &
-    Partial<Pick<ReplicaContext, 'programs' | 'onSaved' | 'members'>>,
+    Partial<Pick<ReplicaContext, 'programs' | 'onSaved' | 'members' | 'timeouts'>>,
 ): ReplicaContext {
   return {
     programs: [],
     members: () => ({ all: [input.node], voters: [input.node] }),
     ...input,
+    timeouts: input.timeouts ?? Timeouts.fixed(),
     leader: undefined,
     quietSince: new Map(),
     clients: new Map(),
+    proposed: new Map(),
     held: new Map(),
     heldBytes: 0,
     allowedBytes: 0,
@@ -174,7 +188,7 @@ export type ReplicaEvent =
   | Received<
       ClientMessage | Close | Leadership | ReadConfirmed | SnapshotOffer | SnapshotPiece | PersistedEvent
     >
-  | Received<AskVersions | VersionsReport | PollFeed | EndFeed>
+  | Received<ProposalRefused | AskVersions | VersionsReport | PollFeed | EndFeed>
   | DoneEvent;
 
 /**

@@ -1,3 +1,4 @@
+import { RESEND, type TimeLimits, WORK } from '../../actors/core/timeouts.ts';
 import {
   anyText,
   countMax,
@@ -87,4 +88,11 @@ export const LOG_RULES: Rules<ReplicaSettings & PendingSettings> = {
   idempotencyBytesMax: number(1),
   discardDeferredUntil: recordOf(whole(1)),
   replayWithVersion: recordOf(anyText),
+};
+
+/** The time limits of the roles that all replicated logs share. */
+export const REPLICA_TIME_LIMITS: TimeLimits = {
+  'replica.log.installing': { retryMs: { ...RESEND, awaitsTransfers: true } },
+  snapshotSender: { idleMs: WORK },
+  primary: { retryMs: RESEND },
 };

@@ -18,12 +18,13 @@ interface Arguments {
 /** Guards that validate client messages. A node ignores a malformed message and sends no response. */
 export const checks = {
   isCommit({ event }: Arguments): boolean {
-    const { session, first, below, transactions, fromSlot = 0 } = event as Fields<Commit>;
+    const { session, first, below, transactions, fromSlot = 0, inquiry = 0 } = event as Fields<Commit>;
     return (
       isNonNegativeInteger(session) &&
       isNonNegativeInteger(first) &&
       isNonNegativeInteger(below) &&
       isNonNegativeInteger(fromSlot) &&
+      isNonNegativeInteger(inquiry) &&
       Array.isArray(transactions) &&
       transactions.every((each) => isBinary(each))
     );

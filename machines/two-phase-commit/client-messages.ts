@@ -1,4 +1,3 @@
-import type { Probe } from '../paxos/probes.ts';
 import type { TransactionId } from '../shared/transaction-id.ts';
 import type { Value, Write } from './transaction.ts';
 
@@ -57,6 +56,11 @@ export type Commit = {
    * finished long ago.
    */
   readonly fromSlot?: number;
+  /**
+   * Set if the message only asks about transactions that were sent before, whose bytes are then empty. On a slow link, a
+   * copy would delay them. The number rises with each inquiry of a client.
+   */
+  readonly inquiry?: number;
 };
 /** Reports outcomes for any subset of a session's transactions, in any order. */
 export type Outcomes = {
@@ -67,6 +71,13 @@ export type Outcomes = {
   readonly nextSlot?: number;
   /** Set if the leader accepts no new transactions in this session. The client must open a new session. */
   readonly isOver?: true;
+};
+/** Responds to an inquiry with the transactions that the leader has not admitted. The client must send them again. */
+export type Missing = {
+  readonly type: 'missing';
+  readonly session: number;
+  readonly inquiry: number;
+  readonly numbers: readonly number[];
 };
 /**
  * The outcome of a transaction.
@@ -229,5 +240,5 @@ export type VoteNoNext = { readonly type: 'voteNo'; readonly id: number };
 export type DelayVoteNext = { readonly type: 'delayVote'; readonly id: number; readonly ms: number };
 export type Noted = { readonly type: 'noted'; readonly id: number };
 
-export type CoordinatorRequest = Open | Commit | Probe | StatusRequest | JournalRequest;
+export type CoordinatorRequest = Open | Commit | StatusRequest | JournalRequest;
 export type ParticipantRequest = Read | Scan | StatusRequest | JournalRequest | VoteNoNext | DelayVoteNext;

@@ -1,6 +1,7 @@
 import type { Address } from '../../actors/core/address.ts';
 import type { Ballot, Slot } from '../paxos/ballot.ts';
 import type { WriteStore } from '../replication/replica-messages.ts';
+import type { Probe, ProbeReply } from '../shared/probes.ts';
 import type { TransactionId } from '../shared/transaction-id.ts';
 import type { AbortReason } from './client-messages.ts';
 import type { Value } from './transaction.ts';
@@ -180,10 +181,10 @@ export type Stored = { readonly type: 'stored' };
 /** Notifies the participant that the joining actor has written to the store. */
 export type Taught = { readonly type: 'taught' };
 
-export type GroupCoordinatorMessage = VoteYes | VoteNo | Ack | Asked;
-export type ValidatorMessage = VoteRead;
+export type GroupCoordinatorMessage = VoteYes | VoteNo | Ack | Asked | ProbeReply;
+export type ValidatorMessage = VoteRead | ProbeReply;
 export type GroupParticipantMessage = VoteReq | CommitGroup | AbortGroup | Uncertain | End | Asked | Granted;
 export type CoordinatorMessage = DecisionReq | EndReq | Decided | BeginGroups | AskToJoin | Learning | Joined;
-export type JoiningMessage = Challenge | Teach | Learn | Fetched | Invite | Welcome | Stored;
+export type JoiningMessage = Challenge | Teach | Learn | Fetched | Invite | Welcome | Stored | Probe;
 export type ParticipantMessage =
-  VoteReq | CommitGroup | AbortGroup | DecisionReq | End | Fetch | Granted | Taught | WriteStore;
+  VoteReq | CommitGroup | AbortGroup | DecisionReq | End | Fetch | Granted | Taught | WriteStore | Probe;

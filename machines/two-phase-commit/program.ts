@@ -1,4 +1,5 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
+import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { defaultsFor, SMALL_PACE } from '../shared/small-journal.ts';
 import { type CoordinatorInput, coordinator } from './coordinator/coordinator.ts';
@@ -13,7 +14,7 @@ import { loadMembership, OUTSIDE } from './participant/membership-record.ts';
 import { type ParticipantInput, participant } from './participant/participant.ts';
 import { newParticipantState } from './participant/participant-state.ts';
 import { VersionedStore } from './participant/versioned-store.ts';
-import { TWO_PHASE_COMMIT_DEFAULTS, type TwoPhaseCommitSettings } from './settings.ts';
+import { COMMIT_TIME_LIMITS, TWO_PHASE_COMMIT_DEFAULTS, type TwoPhaseCommitSettings } from './settings.ts';
 
 /** Options for the program of a two-phase commit node. They must be plain, serializable data. */
 export interface TwoPhaseCommitOptions {
@@ -41,7 +42,7 @@ export function twoPhaseCommitProgram(options: TwoPhaseCommitOptions): ProgramRe
  * they must never change.
  */
 export const program: LoadProgram = (
-  { journalBytesMax, node, memory, journal: disk, store: storeDisk, random },
+  { journalBytesMax, node, memory, journal: disk, store: storeDisk, random, clock },
   options,
 ) => {
   const { nodes, settings: overrides } = options as TwoPhaseCommitOptions;
@@ -53,6 +54,9 @@ export const program: LoadProgram = (
   if (first === undefined || initialParticipants.length === 0)
     throw new TypeError('two-phase commit requires at least two nodes');
   const journal = new GroupJournal(disk, node);
+  // Nodes join while the cluster runs, so the peers are those that have been in contact.
+  const peers = (): readonly string[] => [node, ...timeouts.times.peers];
+  const timeouts: Timeouts = new Timeouts({ clock, peers, delays: COMMIT_TIME_LIMITS });
   if (node === first) {
     if (memory === 'lost') throw new LostCoordinatorError(node);
     const incarnation = nextIncarnation(disk, settings.presume);
@@ -67,6 +71,7 @@ export const program: LoadProgram = (
     };
     return {
       roles: LEADER_ROLES,
+      timeouts,
       start: [{ role: 'coordinator', input }],
     };
   }
@@ -79,6 +84,8 @@ export const program: LoadProgram = (
   const input: JoiningInput = { state, nonce };
   return {
     roles: FOLLOWER_ROLES,
+    timeouts,
+    isRepairing: () => state.membership.state !== 'member',
     start: state.membership.state === 'member' ? start : [...start, { role: 'newcomer', input }],
   };
 };

@@ -1,3 +1,4 @@
+import { RESEND, type TimeLimits, WORK } from '../../actors/core/timeouts.ts';
 import { doubledMs } from '../../actors/support/back-off.ts';
 import {
   countMax,
@@ -72,7 +73,7 @@ export interface TwoPhaseCommitSettings extends PaceSettings {
   /**
    * How long a joining node may stay silent before the leader abandons it. Before the node becomes a
    * follower, commits pause for up to this long while open groups end, and for up to this long again while
-   * the node flushes its store. The value must exceed one round trip plus one flush, or no node can join.
+   * the node flushes its store.
    */
   readonly learnerTimeoutMs: number;
   /** Maximum delay before obsolete journal records are removed. */
@@ -144,6 +145,16 @@ export const TWO_PHASE_COMMIT_RULE = optionsOf<TwoPhaseCommitSettings>(TWO_PHASE
   defaults: TWO_PHASE_COMMIT_DEFAULTS,
   orders: RETRY_ORDERS,
 });
+
+/** The time limits of the roles that both commit protocols have. Every participant votes, so they await all nodes. */
+export const COMMIT_TIME_LIMITS: TimeLimits = {
+  leader: { voteTimeoutMs: WORK, retryMs: { awaits: 'all' } },
+  validator: { voteTimeoutMs: WORK, retryMs: WORK },
+  follower: { decisionTimeoutMs: WORK, askAgainMs: WORK },
+  participant: { decisionTimeoutMs: RESEND },
+  newcomer: { pageMs: WORK },
+  coordinator: { voteTimeoutMs: WORK, learnerTimeoutMs: WORK, retryMs: RESEND },
+};
 
 /** Returns the delay after the given number of attempts (counted from 1), with exponential backoff. */
 export function retryAfterMs(

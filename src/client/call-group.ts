@@ -10,12 +10,17 @@ export type Convert = (output: never) => unknown;
  */
 export const CONVERT = Symbol('convert');
 
+/** The key with which a copy of an application sets {@link CallKind.isPersistent} for its operations. */
+export const PERSISTENT = Symbol('persistent');
+
 /** The settings shared by all calls in a group. */
 export interface CallKind {
   readonly application: string;
   readonly timeoutMs: number;
   readonly convert: Convert | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Whether the operations are sent until they are applied, even if the caller has stopped waiting. */
+  readonly isPersistent?: boolean;
 }
 
 /** The approximate input size limit of a group, small enough for one request and one response. */
@@ -142,13 +147,18 @@ export class CallGroup {
 
 /** Returns the kind of a call, reusing `last` if it matches. */
 export function kindOf(
-  { name, [CONVERT]: convert }: { readonly name: string; readonly [CONVERT]?: Convert },
+  {
+    name,
+    [CONVERT]: convert,
+    [PERSISTENT]: isPersistent = false,
+  }: { readonly name: string; readonly [CONVERT]?: Convert; readonly [PERSISTENT]?: boolean },
   timeoutMs: number,
   last: CallKind | undefined,
   signal?: AbortSignal,
 ): CallKind {
   const isSame = last?.application === name && last.timeoutMs === timeoutMs && last.convert === convert;
-  return isSame && last.signal === signal ? last : { application: name, timeoutMs, convert, signal };
+  if (isSame && last.signal === signal && last.isPersistent === isPersistent) return last;
+  return { application: name, timeoutMs, convert, signal, isPersistent };
 }
 
 /** Returns the error for a call whose signal was aborted. */

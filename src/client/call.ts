@@ -1,5 +1,5 @@
 /** The initial retransmission timeout. It doubles with each attempt, up to the maximum. */
-const RETRY_MS = 250;
+export const RETRY_MS = 250;
 const RETRY_MS_MAX = 2000;
 /** The delay before resending a request that an overloaded node rejected. */
 const REJECTED_RETRY_MS = 20;

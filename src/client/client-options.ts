@@ -35,7 +35,7 @@ export interface ExecuteOptions {
   readonly timeoutMs?: number;
   /**
    * Aborting it rejects the call with `SYNOD_GIVEN_UP`. An operation that has not been sent yet never takes effect. One
-   * that has been sent still takes effect, as after a timeout. It counts towards `inFlightMax` until the cluster responds. A
+   * that has been sent is not sent again, but may still take effect. It counts towards `inFlightMax` until the cluster responds. A
    * client normally sends an operation in the current turn of the event loop. `error.cause` is the reason of the signal.
    */
   readonly signal?: AbortSignal | undefined;

@@ -127,6 +127,12 @@ export class Client extends BaseClient {
     };
   }
 
+  /** Makes a client send each operation until it is applied, even after its timeout. Scripts rely on that. */
+  static persist(client: Client): Client {
+    client.#session.isPersistent = true;
+    return client;
+  }
+
   /** Use `cluster.client()`. */
   constructor(name: string, gateway: Gateway, options: ClientOptions & ClientDependencies) {
     super(name, gateway, options);
@@ -158,13 +164,14 @@ export class Client extends BaseClient {
    * Applies an operation exactly once, and resolves with its result once it is durable on a majority of the
    * nodes.
    *
-   * The client resends the operation until the cluster responds, even after a timeout. Calling `execute`
-   * again submits a second operation, unless both calls have the same `options.idempotencyKey`.
+   * The client resends the operation until the cluster responds, the call times out, or its signal is aborted. Calling
+   * `execute` again submits a second operation, unless both calls have the same `options.idempotencyKey`.
    *
    * @throws TimeoutError or NoQuorumError if no response arrives in time. The operation may have been
-   * applied, or may still be applied. Later operations from this client are ordered after it.
+   * applied, or a copy that is under way may still be applied, but never after a later operation of this client.
    * @throws GivenUpError if `options.signal` is aborted. If the operation was already sent, it may still be applied.
-   * @throws OverloadedError if too many operations are in flight. The operation was not sent.
+   * @throws OverloadedError if too many operations are in flight, or if the cluster cannot complete them before this one
+   * would time out. The operation was not sent.
    * @throws RefusedError if the application rejected the operation.
    * @throws SessionExpiredError if the cluster has dropped the session. The outcome is unknown.
    * @throws ResultForgottenError if the operation was applied but its result is no longer available.

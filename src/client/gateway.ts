@@ -1,9 +1,13 @@
 import type { Envelope, Message } from '../../actors/core/address.ts';
 import { type Address, addressOf } from '../../actors/core/address.ts';
 import { CLIENTS, type Host } from '../../actors/core/host.ts';
+import type { ClientProbeReply } from '../../actors/core/node.ts';
 import type { Cancel, Clock, Random } from '../../actors/core/world.ts';
 import type { SynodError } from '../../actors/support/errors.ts';
+import type { Relayed } from '../../machines/replication/sessions/client-messages.ts';
 import { AttentiveClock } from './attentive-clock.ts';
+import { Backlog } from './backlog.ts';
+import { NodeLinks } from './node-links.ts';
 import { Outages, type WatchedHost } from './outages.ts';
 
 /** A client, or one component of a client, that sends through a gateway. */
@@ -58,6 +62,8 @@ export class Gateway {
   readonly random: Random;
   /** Supplies the cause when a call gets no response. */
   readonly outages: Outages;
+  readonly links: NodeLinks;
+  readonly backlog: Backlog = new Backlog();
   readonly #host: ClientHost;
   readonly #clientRole: string;
   readonly #users = new Map<string, readonly GatewayUser[]>();
@@ -78,6 +84,11 @@ export class Gateway {
   #target: string;
   /** When the target last completed a request, or when it became the target. */
   #targetServedMs = 0;
+  /** The position on the links at that time. */
+  #servedMark = 0;
+  #needsRelay = false;
+  /** The leader that the last relayed response came from. It becomes the target once it replies to a probe. */
+  #relayedFrom: string | undefined;
 
   /**
    * @param clientRole The role that serves clients on each node.
@@ -90,6 +101,7 @@ export class Gateway {
     this.clock = new AttentiveClock(host.clock);
     this.steadyClock = host.clock;
     this.random = host.random;
+    this.links = new NodeLinks(this.clock, (user, node, probe) => this.send(user, node, probe));
     this.outages = outages ?? new Outages(host, (node) => this.isUp(node));
   }
 
@@ -120,6 +132,11 @@ export class Gateway {
     return this.#target;
   }
 
+  /** Whether a silent target has been replaced, so that the clients may be cut off from the leader. */
+  get needsRelay(): boolean {
+    return this.#needsRelay;
+  }
+
   /** Registers the components of a user under a unique name. */
   join(name: string, ...parts: readonly GatewayUser[]): void {
     this.#users.set(name, parts);
@@ -140,7 +157,7 @@ export class Gateway {
     const previous = this.#target;
     if (previous !== node && this.#up.has(previous)) return;
     this.#target = node;
-    this.#targetServedMs = this.clock.now();
+    this.noteServed(node);
     // No node was up, so pending requests must be resent to the new target.
     for (const user of this.#parts()) user.nodeEnded?.(previous);
   }
@@ -160,7 +177,17 @@ export class Gateway {
    * request.
    */
   noteSilent(node: string, nowMs: number): void {
-    if (node === this.#target && nowMs - this.#targetServedMs >= SILENT_MS) this.#tryNext();
+    if (node !== this.#target || nowMs - this.#targetServedMs < SILENT_MS + this.links.extraMs(node)) return;
+    this.#needsRelay = true;
+    this.#tryNext();
+  }
+
+  /** Reports that a frame to or from a node is crossing a slow link. */
+  noteTransfer(node: string): void {
+    this.links.noteTransfer(node);
+    // Once the earlier requests have arrived, a stream of new ones is no reason to wait.
+    if (node === this.#target && !this.links.hasPassed(node, this.#servedMark))
+      this.#targetServedMs = this.clock.now();
   }
 
   /**
@@ -168,7 +195,9 @@ export class Gateway {
    * requests.
    */
   noteServed(node: string): void {
-    if (node === this.#target) this.#targetServedMs = this.clock.now();
+    if (node !== this.#target) return;
+    this.#targetServedMs = this.clock.now();
+    this.#servedMark = this.links.mark;
   }
 
   /** Records that `user` has queued operations up to `position`. */
@@ -255,14 +284,45 @@ export class Gateway {
 
   /** Delivers the envelopes received from a node to their users. */
   receive(envelopes: readonly Envelope[], node: string): void {
+    this.links.noteHeard(node);
     for (const { to, message } of envelopes) {
-      // A reply identifies the leader, unless it arrives after the notification that its node has stopped.
-      if (message.type === 'reply' && this.#up.has(node)) {
-        this.#target = node;
-        this.noteServed(node);
-      }
-      for (const user of this.#users.get(nameOf(to)) ?? []) user.receive?.(message, node);
+      const name = nameOf(to);
+      if (message.type === 'reply') this.#noteReply(message, node, name);
+      else if (message.type === 'synod.probeReply') this.#noteProbeReply(message as ClientProbeReply, node);
+      else if (message.type === 'synod.receiving') this.noteTransfer(node);
+      for (const user of this.#users.get(name) ?? []) user.receive?.(message, node);
     }
+  }
+
+  /** A reply identifies the leader, unless it arrives after the notification that its node has stopped. */
+  #noteReply({ relayedFrom }: Message & Relayed, node: string, user: string): void {
+    if (relayedFrom === undefined) {
+      this.#follow(node);
+      return;
+    }
+    // Slow links make a client change its target before the response arrives.
+    if (this.#needsRelay) this.#moveTo(node);
+    this.#relayedFrom = relayedFrom;
+    if (this.#up.has(relayedFrom)) this.links.probeIfNeeded(user, relayedFrom);
+  }
+
+  #noteProbeReply(reply: ClientProbeReply, node: string): void {
+    this.links.noteProbeReply(node, reply);
+    if (node === this.#relayedFrom) this.#follow(node);
+  }
+
+  /** Sends further requests directly to the leader. */
+  #follow(leader: string): void {
+    if (!this.#up.has(leader)) return;
+    this.#moveTo(leader);
+    this.#needsRelay = false;
+    this.#relayedFrom = undefined;
+  }
+
+  #moveTo(node: string): void {
+    if (!this.#up.has(node)) return;
+    this.#target = node;
+    this.noteServed(node);
   }
 
   /** Sends any remaining messages, such as requests to close sessions, and shuts the gateway down. */
@@ -282,8 +342,8 @@ export class Gateway {
     for (let step = 1; step <= nodes.length; step++) {
       const next = nodes[(from + step) % nodes.length]!;
       if (!this.#up.has(next)) continue;
-      this.#target = next;
-      this.#targetServedMs = this.clock.now();
+      this.#moveTo(next);
+      this.#relayedFrom = undefined;
       return;
     }
   }
@@ -313,7 +373,9 @@ export class Gateway {
   #tick(nowMs: number): void {
     let isPending = false;
     for (const user of this.#parts()) isPending = user.tick?.(nowMs) || isPending;
-    if (isPending) this.#requestTick();
+    if (!isPending) return;
+    this.links.tick(nowMs);
+    this.#requestTick();
   }
 }
 

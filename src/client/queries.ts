@@ -28,6 +28,8 @@ interface Batch {
   readonly backoff: Backoff;
   /** Undefined until the batch is sent. */
   sentTo: string | undefined;
+  /** The position of the last copy on its link; see `NodeLinks.mark`. */
+  mark: number;
 }
 
 /** The approximate limit on bytes of queries in flight. A larger batch is sent alone. */
@@ -104,7 +106,6 @@ export class Queries implements GatewayUser {
     }
     const { linearizable, groups } = batch;
     if (linearizable) this.#gateway.noteServed(node);
-    if (message.isLarge === true) this.#postponeFrom(id, node);
     settle(batch, message as Answers);
     const rest = groups.filter((calls) => !calls.isSettled);
     if (askAgain !== true && rest.length > 0) return;
@@ -117,10 +118,7 @@ export class Queries implements GatewayUser {
       const unanswered = this.#unansweredBy(batch.node);
       for (const calls of batch.groups) calls.expire(nowMs, unanswered);
       if (batch.groups.every((calls) => calls.isSettled)) this.#removeBatch(id, batch);
-      else if (batch.sentTo !== undefined && batch.backoff.isDue(nowMs)) {
-        if (batch.node === undefined) this.#gateway.noteSilent(batch.sentTo, nowMs);
-        this.#post(id, batch);
-      }
+      else if (batch.sentTo !== undefined) this.#retryIfDue(id, batch, batch.sentTo, nowMs);
     }
     return this.#batches.size > 0;
   }
@@ -135,11 +133,17 @@ export class Queries implements GatewayUser {
     for (const calls of [...batched, ...this.#waiting]) calls.rejectRest(() => new ClosedError('a query'));
   }
 
-  /** The batches behind a large response are late, not lost. Resending them would multiply the node's work. */
-  #postponeFrom(first: number, node: string): void {
-    const nowMs = this.#gateway.clock.now();
-    for (const [id, { sentTo, backoff }] of this.#batches)
-      if (id >= first && sentTo === node) backoff.restart(nowMs);
+  /** The response may be large and still on its way. So if other data is arriving, a probe must first show that it is not. */
+  #retryIfDue(id: number, batch: Batch, node: string, nowMs: number): void {
+    const gateway = this.#gateway;
+    const { links } = gateway;
+    if (!batch.backoff.isDue(nowMs, links.extraMs(node))) return;
+    if (batch.node === undefined) gateway.noteSilent(node, nowMs);
+    const isSameNode = (batch.node ?? gateway.target) === node;
+    const isBusy = links.isTalking(node) || links.isTransferring(node);
+    if (isSameNode && isBusy && links.awaitsProbe(this.#name, node, batch.mark)) return;
+    links.probeIfNeeded(this.#name, node);
+    this.#post(id, batch);
   }
 
   /** If the gateway keeps its target for now, the batch is resent like one without a response. */
@@ -170,6 +174,7 @@ export class Queries implements GatewayUser {
         bytes,
         backoff: new Backoff(nowMs),
         sentTo: undefined,
+        mark: 0,
       });
       this.#unsent.push(id);
     }
@@ -205,6 +210,7 @@ export class Queries implements GatewayUser {
     if (node === batch.sentTo) backoff.retry(nowMs);
     else backoff.reset(nowMs);
     batch.sentTo = node;
+    batch.mark = this.#gateway.links.mark;
     const queries = encodeQueries(batch);
     const message: Query = { type: 'query', id, linearizable, queries, ...sizeMark(bytes) };
     this.#gateway.send(this.#name, node, message);

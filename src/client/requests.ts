@@ -17,10 +17,14 @@ interface Request {
   readonly route: Route | undefined;
   readonly call: Call<Message | undefined>;
   readonly backoff: Backoff;
+  /** Whether the timeout is a lower bound, to which a slow link adds. */
+  isPatient: boolean;
+  /** The position of the last copy on its link; see `NodeLinks.mark`. */
+  mark: number;
   node: string | undefined;
 }
 
-/** A node that does not report its state within this time counts as unresponsive. */
+/** A node that does not report its state within this time counts as unresponsive. A slow link adds to it. */
 export const STATUS_MS_MAX = 1000;
 
 /** Idempotent requests. Each is resent until it gets a response or times out. */
@@ -53,7 +57,18 @@ export class Requests<Answer extends Message> implements GatewayUser {
     const id = this.#nextId++;
     const nowMs = this.#gateway.clock.now();
     const call = new Call<Message | undefined>(answer, nowMs, timeoutMs);
-    const request = { message: message(id), role, answer, route, call, backoff: new Backoff(nowMs), node };
+    const backoff = new Backoff(nowMs);
+    const request = {
+      message: message(id),
+      role,
+      answer,
+      route,
+      call,
+      backoff,
+      isPatient: false,
+      mark: 0,
+      node,
+    };
     this.#requests.set(id, request);
     this.#post(request);
     // The cast is safe because the nodes are trusted to send well-formed messages.
@@ -66,7 +81,14 @@ export class Requests<Answer extends Message> implements GatewayUser {
     answer: Type,
     role?: string,
   ): Promise<Extract<Answer, { type: Type }> | undefined> {
-    return this.ask(node, (id) => ({ type: 'status', id }), answer, STATUS_MS_MAX, role);
+    const id = this.#nextId;
+    const response = this.ask(node, () => ({ type: 'status', id }), answer, STATUS_MS_MAX, role);
+    const request = this.#requests.get(id);
+    if (request === undefined) return response;
+    request.isPatient = true;
+    // The reply measures the link even if it is too late for this request, and brings the node's own measurements.
+    this.#gateway.links.probe(this.#name, node);
+    return response;
   }
 
   receive(message: Message, node: string): void {
@@ -82,9 +104,12 @@ export class Requests<Answer extends Message> implements GatewayUser {
   }
 
   tick(nowMs: number): boolean {
+    const { links } = this.#gateway;
     for (const request of this.#requests.values()) {
-      if (request.call.deadlineMs <= nowMs) this.#settle(request, undefined);
-      else if (request.backoff.retryIfDue(nowMs)) this.#post(request);
+      const { node, call, backoff, isPatient } = request;
+      const extraMs = node === undefined ? 0 : links.extraMs(node);
+      if (call.deadlineMs + (isPatient ? extraMs : 0) <= nowMs) this.#settle(request, undefined);
+      else if (backoff.isDue(nowMs, extraMs)) this.#retry(request, nowMs);
     }
     return this.#requests.size > 0;
   }
@@ -110,8 +135,18 @@ export class Requests<Answer extends Message> implements GatewayUser {
     for (const request of this.#requests.values()) this.#settle(request, undefined);
   }
 
+  /** Repeats a request, unless its response may be the large frame that is arriving. */
+  #retry(request: Request, nowMs: number): void {
+    const { links } = this.#gateway;
+    const { node, mark, backoff } = request;
+    if (node !== undefined && links.isTransferring(node) && links.awaitsProbe(this.#name, node, mark)) return;
+    backoff.retry(nowMs);
+    this.#post(request);
+  }
+
   #post(request: Request): void {
     const { route, message, role } = request;
+    request.mark = this.#gateway.links.mark;
     if (route !== undefined) request.node = route(request.node);
     if (request.node !== undefined) this.#gateway.send(this.#name, request.node, message, role);
     // No node is available, but the request still needs ticks to time out.

@@ -1,6 +1,13 @@
 import type { Message } from '../../actors/core/address.ts';
 import { REJECTED } from '../../machines/replication/application/known-applications.ts';
-import type { Outcome, Reply, Request } from '../../machines/replication/sessions/client-messages.ts';
+import type {
+  Forwarded,
+  Inquiry,
+  InquiryReply,
+  Outcome,
+  Reply,
+  Request,
+} from '../../machines/replication/sessions/client-messages.ts';
 import {
   type ChunkPart,
   encodeChunk,
@@ -10,6 +17,7 @@ import {
 import { claimOf, type KeyClaim } from '../../machines/replication/sessions/key-claim.ts';
 import { RESULT_FORGOTTEN, SESSION_RESULTS_MAX } from '../../machines/replication/sessions/session-table.ts';
 import { sizeMark } from '../../machines/shared/limits.ts';
+import { REPEATED_BYTES_MAX } from '../../machines/shared/probes.ts';
 import { isRefusal } from '../../machines/shared/refusal.ts';
 import { RetransmissionWindow } from '../../machines/shared/retransmission-window.ts';
 import {
@@ -47,17 +55,23 @@ interface PendingGroup {
   readonly claim: KeyClaim | undefined;
   /** The sequence number of the group's first operation. */
   readonly first: number;
-  /** The estimated total size of all earlier operations from this client. */
-  readonly startBytes: number;
+  readonly submittedMs: number;
+  /** The estimated total size of all earlier operations from this client, without those that were given up. */
+  startBytes: number;
+  /** Set once the calls have timed out or were aborted. The operations are then replaced by placeholders. */
+  isGivenUp: boolean;
   /** How many leading operations the cluster has answered. Their calls may already have timed out. */
   answered: number;
 }
 
 /**
  * Applies one client's operations exactly once and in call order, despite failures. Operations are numbered
- * and resent until they are answered, and replicas apply operation n only after operation n - 1.
+ * and resent until they are answered, and replicas apply operation n only after operation n - 1. An operation that its
+ * caller has given up is not sent again. A placeholder uses up its number instead, unless the operation arrives first.
  */
 export class Session implements GatewayUser {
+  /** Whether all operations are treated as if they had `CallKind.isPersistent`. */
+  isPersistent = false;
   readonly #name: string;
   readonly #gateway: Gateway;
   readonly #inFlightMax: number;
@@ -78,6 +92,11 @@ export class Session implements GatewayUser {
   /** The estimated total size of all operations submitted so far. */
   #bytes = 0;
   readonly #backoff: Backoff;
+  #inquiries = 0;
+  /** The number of the last inquiry before which operations were sent again. Its reply says nothing about those copies. */
+  #outdatedInquiry = 0;
+  /** For the inquiries since then: the first operation that was unsent when the oldest of them left. */
+  #inquiredEnd = 0;
   #idleWaiters: (() => void)[] = [];
   /** The calls waiting for the session to open. */
   #openCalls: Call[] = [];
@@ -109,6 +128,7 @@ export class Session implements GatewayUser {
   execute(kind: CallKind, operation: unknown, idempotencyKey?: string): Promise<unknown> {
     if (this.inFlight >= this.#inFlightMax)
       throw new OverloadedError(describeOperation(kind), this.#inFlightMax);
+    this.#assertRoom(kind);
     const { copy, bytes } = plainInput(kind.application, 'an operation', operation);
     const claim = idempotencyKey === undefined ? undefined : claimOf(idempotencyKey, copy);
     // Start a new group if another client has queued an operation since, to preserve call order across
@@ -120,6 +140,7 @@ export class Session implements GatewayUser {
     const result = calls.add(copy, bytes);
     if (claim !== undefined) calls.seal(this.#gateway.clock.now());
     this.#bytes += bytes;
+    this.#gateway.backlog.add(bytes);
     this.#nextOperation += 1;
     this.#gateway.enqueue(this, this.#groups.next - 1);
     return result;
@@ -162,9 +183,10 @@ export class Session implements GatewayUser {
     groups.nextToSend = number;
   }
 
-  receive(message: Message): void {
+  receive(message: Message, node: string): void {
     const nowMs = this.#gateway.clock.now();
     if (message.type === 'refused') this.#backoff.postpone(nowMs, this.#extraMs);
+    if (message.type === 'inquiryReply') this.#noteInquiryReply(message as InquiryReply, node, nowMs);
     if (message.type !== 'reply') return;
     const { outcome } = message as Reply;
     if (outcome.kind === 'opened') {
@@ -183,11 +205,15 @@ export class Session implements GatewayUser {
   tick(nowMs: number): boolean {
     if (!this.#isWaiting) return false;
     this.#groups.forEach(({ calls }) => void calls.expire(nowMs, this.#unanswered));
+    this.#dropGivenUp();
     for (const call of this.#openCalls) call.expire(nowMs, this.#unanswered);
     this.#openCalls = this.#openCalls.filter(({ isSettled }) => !isSettled);
+    const { links, target } = this.#gateway;
     if (this.#backoff.retryIfDue(nowMs, this.#extraMs)) {
-      this.#gateway.noteSilent(this.#gateway.target, nowMs);
-      this.#resendAll();
+      links.probeIfNeeded(this.#name, target);
+      this.#gateway.noteSilent(target, nowMs);
+      if (this.#bytesInFlight > REPEATED_BYTES_MAX) this.#inquire();
+      else this.#resendAll();
     }
     return true;
   }
@@ -213,12 +239,88 @@ export class Session implements GatewayUser {
     return this.#groups.size > 0 || this.#openCalls.length > 0;
   }
 
-  /** The extra time allowed for a response, proportional to the bytes in flight. */
-  get #extraMs(): number {
+  get #bytesInFlight(): number {
     const first = this.#groups.at(this.#groups.first);
     const last = this.#groups.at(this.#groups.nextToSend - 1);
-    if (first === undefined || last === undefined) return 0;
-    return ((endBytesOf(last) - first.startBytes) / 1024 ** 2) * EXTRA_MS_PER_MIB;
+    return first === undefined || last === undefined ? 0 : endBytesOf(last) - first.startBytes;
+  }
+
+  /** The extra time allowed for a response, for a slow link and for the bytes in flight. */
+  get #extraMs(): number {
+    const { links, target } = this.#gateway;
+    return links.extraMs(target) + (this.#bytesInFlight / 1024 ** 2) * EXTRA_MS_PER_MIB;
+  }
+
+  /** The number of the first operation that has not been sent. */
+  get #firstUnsent(): number {
+    return (
+      this.#groups.at(Math.max(this.#groups.nextToSend, this.#groups.first))?.first ?? this.#nextOperation
+    );
+  }
+
+  /** @throws OverloadedError if the operation would time out behind the earlier ones. */
+  #assertRoom(kind: CallKind): void {
+    const neededMs = this.#gateway.backlog.excessiveMs(kind.timeoutMs);
+    if (neededMs === 0 || this.#persists(kind)) return;
+    throw new OverloadedError(
+      describeOperation(kind),
+      `the cluster needs about ${Math.round(neededMs)} ms for the operations in flight, and timeoutMs is ${kind.timeoutMs}`,
+      'Wait for some to complete, or allow the call more time',
+    );
+  }
+
+  #persists({ isPersistent }: CallKind): boolean {
+    return this.isPersistent || isPersistent === true;
+  }
+
+  /** Returns whether the operations of an unanswered group must not be sent any more. */
+  #isGivenUp({ calls, isGivenUp }: PendingGroup): boolean {
+    return isGivenUp || calls.isWithdrawn || (calls.isSettled && !this.#persists(calls.kind));
+  }
+
+  /** Releases the operations that were given up, so that an outage cannot fill the memory. */
+  #dropGivenUp(): void {
+    let droppedBytes = 0;
+    this.#groups.forEach((group) => {
+      group.startBytes -= droppedBytes;
+      if (group.isGivenUp || !this.#isGivenUp(group)) return;
+      group.isGivenUp = true;
+      group.calls.inputs.fill(undefined);
+      droppedBytes += group.calls.bytes;
+    });
+    this.#bytes -= droppedBytes;
+  }
+
+  /** Asks whether the operations in flight are lost. On a slow link, a copy would only delay them. */
+  #inquire(): void {
+    if (this.#inquiries === this.#outdatedInquiry) this.#inquiredEnd = this.#firstUnsent;
+    const inquiry: Inquiry = {
+      type: 'inquiry',
+      id: ++this.#inquiries,
+      session: this.#session!,
+      first: this.#acknowledged + 1,
+      ...this.#relayField,
+    };
+    this.#gateway.send(this.#name, this.#gateway.target, inquiry);
+  }
+
+  #noteInquiryReply(
+    { id, missing = Number.POSITIVE_INFINITY }: InquiryReply,
+    node: string,
+    nowMs: number,
+  ): void {
+    if (id <= this.#outdatedInquiry || id > this.#inquiries) return;
+    this.#outdatedInquiry = this.#inquiries;
+    // Results that have arrived since the inquiry show that its operations were not lost.
+    if (missing <= this.#acknowledged) return;
+    if (missing > this.#acknowledged + 1) this.#gateway.noteServed(node);
+    if (missing >= this.#inquiredEnd) return;
+    this.#backoff.restart(nowMs);
+    this.#resendFrom(missing);
+  }
+
+  get #relayField(): Forwarded {
+    return this.#gateway.needsRelay ? { needsRelay: true } : {};
   }
 
   #openGroup(kind: CallKind, claim: KeyClaim | undefined): CallGroup {
@@ -230,7 +332,9 @@ export class Session implements GatewayUser {
       calls: this.#open,
       claim,
       first: this.#nextOperation,
+      submittedMs: nowMs,
       startBytes: this.#bytes,
+      isGivenUp: false,
       answered: 0,
     });
     return this.#open;
@@ -268,14 +372,22 @@ export class Session implements GatewayUser {
   #sendChunk(session: number, chunk: readonly PendingGroup[]): void {
     const { first } = chunk[0]!;
     const answered = Math.max(0, this.#acknowledged + 1 - first);
-    const parts = chunk.map((group, index) => partOf(group, index === 0 ? answered : 0));
+    const parts = chunk.map((group, index) =>
+      partOf(group, index === 0 ? answered : 0, this.#isGivenUp(group)),
+    );
     for (const { calls } of chunk) calls.mayTakeEffect = !calls.isWithdrawn;
     const numbers = { session, first: first + answered, acknowledged: this.#acknowledged };
     this.#sendRequest(encodeOperations(numbers, parts), session);
   }
 
   #sendRequest(chunk: Uint8Array, key: number | string): void {
-    const request: Request = { type: 'request', chunk, key, ...sizeMark(chunk.byteLength) };
+    const request: Request = {
+      type: 'request',
+      chunk,
+      key,
+      ...sizeMark(chunk.byteLength),
+      ...this.#relayField,
+    };
     this.#gateway.send(this.#name, this.#gateway.target, request);
   }
 
@@ -307,6 +419,7 @@ export class Session implements GatewayUser {
       this.#acknowledged = group.first + group.answered - 1;
       if (group.answered < group.calls.inputs.length) break;
       this.#groups.acknowledge(this.#groups.first);
+      this.#gateway.backlog.noteAnswered(group.calls.bytes, nowMs - group.submittedMs, nowMs);
     }
     // A reply was lost, and later replies arrive so fast that `inFlightMax` could be reached before the next
     // retry.
@@ -323,14 +436,19 @@ export class Session implements GatewayUser {
 
   /** Resends from operation `expected` on, once per gap. */
   #fillGap(expected: number): void {
-    const unsent = this.#groups.at(this.#groups.nextToSend)?.first ?? this.#nextOperation;
-    if (expected <= this.#acknowledged || expected >= unsent || !this.#groups.noteGap(expected)) return;
-    this.#groups.nextToSend = Math.min(this.#groups.nextToSend, this.#groupOf(expected));
+    if (expected <= this.#acknowledged || expected >= this.#firstUnsent) return;
+    if (this.#groups.noteGap(expected)) this.#resendFrom(expected);
+  }
+
+  #resendFrom(operation: number): void {
+    this.#outdatedInquiry = this.#inquiries;
+    this.#groups.nextToSend = Math.min(this.#groups.nextToSend, this.#groupOf(operation));
     this.#gateway.requestFlush();
   }
 
   #resendAll(): void {
     this.#isOpenSent = false;
+    this.#outdatedInquiry = this.#inquiries;
     this.#groups.rewind();
     this.#gateway.requestFlush();
   }
@@ -349,7 +467,12 @@ export class Session implements GatewayUser {
   }
 
   #failAll(errorOf: (what: string) => Error): void {
-    while (this.#groups.size > 0) this.#groups.acknowledge(this.#groups.first)!.calls.rejectRest(errorOf);
+    while (this.#groups.size > 0) {
+      const { calls } = this.#groups.acknowledge(this.#groups.first)!;
+      this.#gateway.backlog.remove(calls.bytes);
+      calls.rejectRest(errorOf);
+    }
+    this.#outdatedInquiry = this.#inquiries;
     this.#acknowledged = this.#nextOperation - 1;
     this.#noteIdle();
   }
@@ -363,10 +486,10 @@ function describeOperation({ application }: CallKind): string {
   return `an operation of ${application}`;
 }
 
-/** Returns the operations of a group, without the first `skipped`. Withdrawn operations only use up their numbers. */
-function partOf({ calls, claim }: PendingGroup, skipped: number): ChunkPart {
+/** Returns the operations of a group, without the first `skipped`. Those that were given up only use up their numbers. */
+function partOf({ calls, claim }: PendingGroup, skipped: number, isGivenUp: boolean): ChunkPart {
   const operations = skipped > 0 ? calls.inputs.slice(skipped) : calls.inputs;
-  if (!calls.isWithdrawn) return { application: calls.kind.application, operations, claim };
+  if (!isGivenUp) return { application: calls.kind.application, operations, claim };
   const [application, placeholder] = REJECTED;
   return { application, operations: operations.map(() => placeholder) };
 }
@@ -376,6 +499,6 @@ function endOf({ first, calls }: PendingGroup): number {
   return first + calls.inputs.length;
 }
 
-function endBytesOf({ startBytes, calls }: PendingGroup): number {
-  return startBytes + calls.bytes;
+function endBytesOf({ startBytes, calls, isGivenUp }: PendingGroup): number {
+  return isGivenUp ? startBytes : startBytes + calls.bytes;
 }

@@ -1,4 +1,6 @@
+import type { MeasuredTimes } from '../../actors/core/response-times.ts';
 import type { LeaderStatus } from '../../machines/replication/sessions/client-messages.ts';
+import type { NodeLinks } from '../client/node-links.ts';
 import type { Change } from './membership/membership.ts';
 import type { NodeReport } from './observer.ts';
 import type { ProtocolName } from './protocols.ts';
@@ -38,6 +40,8 @@ export interface NodeStatus {
   readonly differsIn?: readonly string[];
   /** The versions of each application that has a `version`. Absent if there are none, or if the node does not respond. */
   readonly versions?: Readonly<Record<string, ApplicationVersionStatus>>;
+  /** The times that the node has measured, which its timeouts follow. Absent if the node does not respond. */
+  readonly times?: MeasuredTimes;
 }
 
 /** The versions of an application on one node. Null stands for code without a `version`. */
@@ -166,11 +170,16 @@ export function whyStarting({ replica }: NodeReport): string | undefined {
 }
 
 /** Builds the status of every node from the reports of the nodes that responded. */
-export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topology): NodeStatus[] {
+export function nodeStatusesOf(
+  reports: readonly NodeReport[],
+  topology: Topology,
+  links: NodeLinks,
+): NodeStatus[] {
   const leader = leaderOf(reports);
   return topology.nodes.map((name) => {
     const report = reports.find(({ node }) => node === name);
     const member = leader && membershipIn(leader, name);
+    const times = report && links.timesOf(name);
     return {
       node: Number(name),
       up: topology.isUp(name),
@@ -187,6 +196,7 @@ export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topolog
         ),
       }),
       ...(report?.replica.outvoted && { differsIn: report.replica.outvoted.applications }),
+      ...(times && { times }),
     };
   });
 }

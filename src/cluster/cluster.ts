@@ -364,7 +364,7 @@ export class Cluster extends NodeGroup {
       return {
         protocol: this.protocol,
         leader: leader === undefined ? undefined : Number(leader.node),
-        nodes: nodeStatusesOf(reports, this.topology),
+        nodes: nodeStatusesOf(reports, this.topology, this.gateway.links),
         differences: differencesIn(reports),
         cut: this.topology.cut.map(([a, b]) => [Number(a), Number(b)]),
         changes: this.#membership.changes.map((change) => ({

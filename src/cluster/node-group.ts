@@ -145,6 +145,8 @@ export abstract class NodeGroup implements AsyncDisposable {
       receive: (envelopes, from) => this.gateway.receive(envelopes, from),
       ended: (node, error) => this.noteFailed(node, error),
       started: (node) => this.#noteReached(node),
+      measured: (node, roundTripMs) => this.gateway.links.noteRoundTrip(node, roundTripMs),
+      arriving: (node) => this.gateway.noteTransfer(node),
       restored: () => this.noteRestored(),
       warn: (error) => {
         const warning = asWarning(error);

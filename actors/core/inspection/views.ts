@@ -48,6 +48,7 @@ export interface NodeResponses {
   readonly traffic: NodeTraffic;
   readonly charts: Readonly<Record<string, Chart>>;
   readonly actors: readonly ActorView[];
+  readonly isRepairing: boolean | undefined;
 }
 
 /** A query to a node, as plain data. */

@@ -156,7 +156,9 @@ export class RemoteNodes {
       frame: (frame) => {
         if (this.#dialers.get(node) === dialer) this.#receive(frame, node);
       },
-      up: (welcome) => {
+      arriving: () => this.#handlers().arriving?.(node),
+      up: (welcome, roundTripMs) => {
+        this.#handlers().measured?.(node, roundTripMs);
         this.#reachedAt.set(node, dialer.address);
         if (!this.#addresses.has(node)) this.#addresses.set(node, dialer.address);
         this.#learn(welcome);

@@ -1,5 +1,7 @@
 import { CLIENTS } from '../../core/host.ts';
 import type { FrameEvent, LinkQuality, TracedFrame, TraceEvent } from '../../core/inspection/trace.ts';
+import { BULKY_BYTES_MIN } from '../../core/response-times.ts';
+import { ARRIVAL_REPORT_MS } from '../../core/timeouts.ts';
 import type { Cancel, Random } from '../../core/world.ts';
 import { messageTypesOf } from '../../encoding/codec.ts';
 import { checkOptions, withDefaults } from '../../support/options.ts';
@@ -21,6 +23,8 @@ interface NetworkOptions {
   /** Returns whether a receiver is running. */
   readonly isUp: (name: string) => boolean;
   readonly deliver: (from: string, to: string, frame: Uint8Array<ArrayBuffer>) => void;
+  /** Called repeatedly while a frame is arriving slowly. */
+  readonly arriving?: (from: string, to: string) => void;
   /** Called when a frame is dropped, duplicated or reordered. */
   readonly faulted?: (link: Pick<Flight, 'from' | 'to'>, fault: FrameEvent) => void;
   /** Returns the trace listener, or undefined while tracing is off. */
@@ -62,6 +66,8 @@ interface Throttle {
   readonly bytesPerMs: number;
   /** The time in microseconds at which the link has carried all frames that wait for it. */
   freeAt: number;
+  /** The time in microseconds at which the link was last idle, or its progress was last reported. */
+  reportedAt: number;
 }
 
 /** A traced frame that is in flight. */
@@ -154,7 +160,7 @@ export class SimulatedNetwork {
   throttle(from: string, to: string, bytesPerMs: number): void {
     const link = `${from} ${to}`;
     if (this.#throttled.delete(link)) this.#lastArrival.delete(link);
-    if (bytesPerMs > 0) this.#throttled.set(link, { bytesPerMs, freeAt: 0 });
+    if (bytesPerMs > 0) this.#throttled.set(link, { bytesPerMs, freeAt: 0, reportedAt: 0 });
     this.#options.tracer()?.({ event: 'throttle', from, to, bytesPerMs });
   }
 
@@ -331,11 +337,30 @@ export class SimulatedNetwork {
   }
 
   /** Queues a frame on a link with little bandwidth. */
-  #occupy({ from, to, frame, sentAt }: Flight): void {
+  #occupy(flight: Flight): void {
+    const { from, to, frame, sentAt } = flight;
     const throttle = this.#throttled.get(`${from} ${to}`);
     if (throttle === undefined) return;
-    throttle.freeAt =
-      Math.max(throttle.freeAt, sentAt) + Math.ceil((1000 * frame.byteLength) / throttle.bytesPerMs);
+    if (throttle.freeAt <= sentAt) throttle.reportedAt = sentAt;
+    const startAt = Math.max(throttle.freeAt, sentAt);
+    throttle.freeAt = startAt + Math.ceil((1000 * frame.byteLength) / throttle.bytesPerMs);
+    if (frame.byteLength >= BULKY_BYTES_MIN) this.#reportArrival(flight, throttle, startAt);
+  }
+
+  /** Lets the receiver notice the bytes of a frame that is still incomplete, as it does on a socket. */
+  #reportArrival(flight: Flight, throttle: Throttle, startAt: number): void {
+    const { clock, isUp, arriving } = this.#options;
+    const { from, to } = flight;
+    const delayMs = this.#settings.latencyMsMin + (this.#degraded.get(`${from} ${to}`)?.delayMs ?? 0);
+    const interval = 1000 * ARRIVAL_REPORT_MS;
+    const report = () => {
+      const isCarried = this.#throttled.get(`${from} ${to}`) === throttle && !this.isCut(flight);
+      if (isCarried && isUp(from) && isUp(to)) arriving?.(from, to);
+    };
+    for (let at = Math.max(startAt, throttle.reportedAt + interval); at < throttle.freeAt; at += interval) {
+      throttle.reportedAt = at;
+      clock.at(at + Math.round(1000 * delayMs), report);
+    }
   }
 
   #echo(flight: Flight): void {

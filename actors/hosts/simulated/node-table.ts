@@ -122,12 +122,11 @@ export class NodeTable {
   }
 
   /**
-   * Returns the data status that the node's current incarnation started with, or that the next one would
-   * start with.
+   * Returns the data status of a running node, or the one that its next incarnation would start with.
    */
   memoryOf(name: string): Memory {
     const entry = this.of(name);
-    return entry.incarnation === undefined ? this.#memoryOnDisk('disk', entry) : entry.memory;
+    return entry.incarnation === undefined ? this.#memoryOnDisk('disk', entry) : memoryOfRunning(entry);
   }
 
   /**
@@ -168,7 +167,7 @@ export class NodeTable {
     const memories = members.map((name) => {
       const entry = this.of(name);
       if (entry.incarnation === undefined) return this.#memoryOnDisk(disk, entry);
-      return disk === 'disk' ? entry.memory : 'kept';
+      return disk === 'disk' ? memoryOfRunning(entry) : 'kept';
     });
     if (!majorityRemembers(memories)) throw lostJournal;
   }
@@ -179,6 +178,11 @@ export class NodeTable {
     if (this.#options.journal === 'memory' || isMissing || entry[disk].isDamaged) return 'lost';
     return disk === 'disk' && hasLost && entry.disk.size === 0 ? 'lost' : 'kept';
   }
+}
+
+/** A node that has started without its data has that data again once it is repaired. */
+function memoryOfRunning({ memory, incarnation }: NodeEntry): Memory {
+  return memory === 'lost' && incarnation?.node.isRepairing === false ? 'kept' : memory;
 }
 
 /** Returns the name of a simulated disk for use in messages. No such file exists. */

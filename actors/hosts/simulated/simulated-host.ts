@@ -133,6 +133,10 @@ export class SimulatedHost implements Host {
         for (const watcher of this.#frameWatchers) watcher(frame, from);
         return this.#deliver(from, to, frame);
       },
+      arriving: (from, to) => {
+        if (to === CLIENTS) this.#handlers?.arriving?.(from);
+        else this.#table.of(to).incarnation?.noteArriving(from);
+      },
       tracer: () => this.#trace,
     });
     this.#connections = new LostConnections({
@@ -154,6 +158,7 @@ export class SimulatedHost implements Host {
     this.#handlers = {
       receive: (envelopes, from) => reached().receive(envelopes, from),
       ended: (node, error) => reached().ended(node, error),
+      arriving: (node) => reached().arriving?.(node),
       warn: (error) => reached().warn(error),
     };
   }
@@ -462,10 +467,7 @@ export class SimulatedHost implements Host {
     return this.#table.of(node).storeDisk;
   }
 
-  /**
-   * Returns the data status that the node's current incarnation started with, or that the next one would
-   * start with.
-   */
+  /** Returns the data status of a running node, or the one that its next incarnation would start with. */
   memoryOf(node: string): Memory {
     return this.#table.memoryOf(node);
   }

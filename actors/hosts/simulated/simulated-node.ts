@@ -228,6 +228,11 @@ export class SimulatedNode implements World {
     this.#interruption = step && { step, left: turns };
   }
 
+  /** See `Node.noteArriving`. A paused node notices nothing. */
+  noteArriving(from: string): void {
+    if (this.#options.clock.nowMicroseconds >= this.#pausedUntil) this.node.noteArriving(from);
+  }
+
   /** Pauses the node for `ms` milliseconds. */
   pause(ms: number): void {
     this.#pausedUntil = this.#options.clock.nowMicroseconds + Math.round(ms * 1000);

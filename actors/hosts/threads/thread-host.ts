@@ -25,6 +25,7 @@ import {
   type Repair,
 } from '../../storage/disk/node-storage.ts';
 import { folderNameOf, readClusterFile, systemIdsOf } from '../../storage/folder/cluster-file.ts';
+import type { Memory } from '../../storage/memory.ts';
 import { BadOptionError, ClosedError, NodeDiedError, NoSuchNodeError } from '../../support/errors.ts';
 import { isolatedCallback } from '../../support/isolated-callback.ts';
 import { checkOptions } from '../../support/options.ts';
@@ -423,6 +424,16 @@ export class ThreadHost implements Host {
     return done;
   }
 
+  /** A node that has started without its data has that data again once it is repaired. */
+  async #memoriesOfRunning(): Promise<Map<string, Memory>> {
+    const memories = new Map<string, Memory>();
+    for (const [name, { memory }] of [...this.#incarnations]) {
+      const isRepaired = memory === 'lost' && (await this.#query(name, { about: 'isRepairing' })) === false;
+      memories.set(name, isRepaired ? 'kept' : memory);
+    }
+    return memories;
+  }
+
   async #start(nodes: readonly string[], repair?: Repair): Promise<void> {
     const storage = await this.#open();
     const unknown = nodes.find((name) => !storage.members.includes(name));
@@ -434,7 +445,8 @@ export class ThreadHost implements Host {
     // The files of a failed attempt must be closed before they are opened again.
     await Promise.all(names.map((name) => this.#released.get(name)));
     this.#threads.startEarly(names.length);
-    const prepared = await storage.prepare(names, (name) => this.#incarnations.get(name)?.memory, repair);
+    const memories = await this.#memoriesOfRunning();
+    const prepared = await storage.prepare(names, (name) => memories.get(name), repair);
     try {
       this.#assertOpen();
       ensureRoomForThreads(names.length);

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { ARRIVAL_REPORT_MS } from '../../core/timeouts.ts';
 import type { Cancel, Clock } from '../../core/world.ts';
 import { FRAME_BYTES_MAX, LINK_BYTES_MAX } from '../../encoding/codec.ts';
 import { microtask } from '../../platform/real-timers.ts';
@@ -29,6 +30,11 @@ export class FrameReader {
   constructor(frameBytesMax: number, onFrame: (frame: Uint8Array<ArrayBuffer>) => void) {
     this.frameBytesMax = frameBytesMax;
     this.#onFrame = onFrame;
+  }
+
+  /** Whether only a part of the current frame has arrived. */
+  get isInFrame(): boolean {
+    return this.#frame !== undefined;
   }
 
   /**
@@ -75,6 +81,8 @@ export class FrameReader {
 /** Receives the events of a connection. */
 export interface FrameSocketHandlers {
   frame(frame: Uint8Array<ArrayBuffer>): void;
+  /** Called repeatedly while the bytes of a frame are arriving slowly. */
+  arriving?(): void;
   /** Called once when the connection closes. `reason` is undefined if either side closed it normally. */
   closed(reason: Error | undefined): void;
 }
@@ -93,6 +101,9 @@ export class FrameSocket {
   #cancelCheck: Cancel = () => {};
   #reason: Error | undefined;
   #isCorked = false;
+  #isTrusted = false;
+  /** When the stream was last between two frames, or its progress was last reported. */
+  #reportedMs = 0;
 
   constructor(socket: Duplex, clock: Clock, frameBytesMax: number, handlers: FrameSocketHandlers) {
     this.#socket = socket;
@@ -102,7 +113,7 @@ export class FrameSocket {
     this.#reader = new FrameReader(frameBytesMax, (frame) => {
       if (!socket.destroyed) handlers.frame(frame);
     });
-    socket.on('data', (chunk: Buffer) => this.#read(chunk));
+    socket.on('data', (chunk: Buffer) => this.#read(chunk, handlers));
     socket.on('error', (error) => {
       this.#reason ??= error;
     });
@@ -113,8 +124,12 @@ export class FrameSocket {
     this.#checkLater();
   }
 
-  /** Marks the peer as identified: raises the frame size limit to that between threads. */
+  /**
+   * Marks the peer as identified, and raises the frame size limit to that between threads. Until then, the limit of the
+   * handshake applies instead of the limit on silence.
+   */
   trust(): void {
+    this.#isTrusted = true;
     this.#reader.frameBytesMax = FRAME_BYTES_MAX;
   }
 
@@ -164,13 +179,19 @@ export class FrameSocket {
     microtask(() => this.flush());
   }
 
-  #read(chunk: Buffer): void {
-    this.#receivedMs = this.#clock.now();
+  #read(chunk: Buffer, handlers: FrameSocketHandlers): void {
+    const nowMs = this.#clock.now();
+    this.#receivedMs = nowMs;
+    if (!this.#reader.isInFrame) this.#reportedMs = nowMs;
     try {
       this.#reader.read(chunk);
     } catch (error) {
       this.destroy(error as Error);
+      return;
     }
+    if (!this.#reader.isInFrame || nowMs - this.#reportedMs < ARRIVAL_REPORT_MS) return;
+    this.#reportedMs = nowMs;
+    if (this.#isTrusted) handlers.arriving?.();
   }
 
   #checkLater(): void {
@@ -180,7 +201,7 @@ export class FrameSocket {
       // The timer is late because the thread was busy or the process was paused, so data may be waiting
       // unread.
       if (nowMs - dueMs > HEARTBEAT_MS) this.#receivedMs = nowMs;
-      if (nowMs - this.#receivedMs > SILENT_MS) {
+      if (this.#isTrusted && nowMs - this.#receivedMs > SILENT_MS) {
         this.destroy(new Error(`nothing was received for ${SILENT_MS} ms`));
         return;
       }

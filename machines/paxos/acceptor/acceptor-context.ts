@@ -1,9 +1,9 @@
 import type { Address, Received } from '../../../actors/core/address.ts';
 import type { Kept } from '../../replication/sessions/batch.ts';
+import type { Requests } from '../../shared/probes.ts';
 import type { Ballot, Pvalue, Slot } from '../ballot.ts';
 import type { AckSet } from '../leader/ack-set.ts';
 import type { AcceptorMessage, Recorders } from '../messages.ts';
-import type { Requests } from '../probes.ts';
 import type { AcceptorBounds, PaxosSettings } from '../settings.ts';
 import type { AcceptorRecords, ReadBatch } from './acceptor-records.ts';
 import type { Cursor } from './pvalue-pages.ts';

@@ -3,10 +3,10 @@ import { type Effect, persist, send } from '../../../actors/core/effects.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { ConfirmRead, WriteStore } from '../../replication/replica-messages.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
+import { followsLatestRequest, probe, withRequest } from '../../shared/probes.ts';
 import { highestBallot } from '../ballot.ts';
 import { addAck, type Incarnations, isMajority, mergeIncarnations, NO_ACKS } from '../leader/ack-set.ts';
 import type { AskIncarnation, KnownIncarnation, Readmit, Recollection, Recovered } from '../messages.ts';
-import { followsLatestRequest, probe, withRequest } from '../probes.ts';
 import { supersedes } from '../rules/pmax.ts';
 import type { AcceptorContext, Arguments, OnlyContext } from './acceptor-context.ts';
 import {

@@ -3,11 +3,11 @@ import { type Effect, persist, send, sendEarly } from '../../../actors/core/effe
 import { and, assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
+import { answerProbe, NO_REQUESTS } from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { compareBallots, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';
 import { NO_ACKS } from '../leader/ack-set.ts';
 import type { Accepted, P1b, P2b, ReadAck } from '../messages.ts';
-import { answerProbe, NO_REQUESTS } from '../probes.ts';
 import { preempts } from '../rules/preemption.ts';
 import { mayAccept, mayPromise } from '../rules/promise-and-accept.ts';
 import * as cache from './acceptor-cache.ts';
@@ -44,10 +44,7 @@ export const acceptor: Statechart<AcceptorContext, AcceptorEvent, AcceptorInput>
     ...lostJournal.actions,
     ...renumbering.actions,
     ...cache.actions,
-    answerProbe({ event }: Arguments): Effect {
-      assertEvent(event, 'probe');
-      return answerProbe(event);
-    },
+    answerProbe,
     promise,
     accept,
     askForRoom,

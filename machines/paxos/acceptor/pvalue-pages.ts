@@ -1,6 +1,6 @@
 import { bytesOf, type Kept } from '../../replication/sessions/batch.ts';
+import { REPEATED_BYTES_MAX } from '../../shared/probes.ts';
 import type { Pvalue, Slot } from '../ballot.ts';
-import { REPEATED_BYTES_MAX } from '../probes.ts';
 import { loaded, type ReadBatch } from './acceptor-records.ts';
 
 /*

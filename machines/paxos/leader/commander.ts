@@ -3,9 +3,6 @@ import { type Effect, send, sendEarly, sendLazily } from '../../../actors/core/e
 import { assertEvent, assign, setup } from '../../../actors/xstate/library.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
 import { sizeMark } from '../../shared/limits.ts';
-import type { Statechart } from '../../shared/statechart.ts';
-import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';
-import type { CommanderMessage, Decision, P2a, P2b } from '../messages.ts';
 import {
   followsLatestRequest,
   NO_REQUESTS,
@@ -13,7 +10,10 @@ import {
   REPEATED_BYTES_MAX,
   type Requests,
   withRequest,
-} from '../probes.ts';
+} from '../../shared/probes.ts';
+import type { Statechart } from '../../shared/statechart.ts';
+import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';
+import type { CommanderMessage, Decision, P2a, P2b } from '../messages.ts';
 import { preempts } from '../rules/preemption.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from './ack-set.ts';
 

@@ -1,6 +1,27 @@
 // Election states shared by the Multi-Paxos leader and the Paxos Commit coordinator. Their actions and guards
 // are in elections.ts. Each statechart defines the delays.
 
+import { ATTEMPT, RESEND, SILENCE, spreadOf, type TimeLimits } from '../../../actors/core/timeouts.ts';
+import type { PaxosSettings } from '../settings.ts';
+
+/** Returns the time limits of the election states in the statechart with this id, and of the roles of both phases. */
+export function electionTimeLimits(
+  id: string,
+  { electionSpreadMs }: Pick<PaxosSettings, 'electionSpreadMs'>,
+): TimeLimits {
+  return {
+    [`${id}.preempted`]: { electionTimeoutMs: SILENCE },
+    suspecting: { electionSpreadMs: spreadOf(electionSpreadMs) },
+    preVote: { preVoteMs: ATTEMPT },
+    [`${id}.preVote`]: { retryMs: RESEND },
+    // Acceptors may have a hundred megabytes of pvalues to send.
+    [`${id}.scouting`]: { scoutingMs: { ...ATTEMPT, awaitsTransfers: true } },
+    scout: { retryMs: RESEND },
+    commander: { retryMs: RESEND },
+    acceptor: { retryMs: RESEND },
+  };
+}
+
 /**
  * The states of a node that is not the leader. Each statechart adds its own state to enter after `scouting`.
  */
@@ -29,6 +50,7 @@ export const electionStates = {
         on: { peerDown: { guard: 'isOfLeader', target: 'suspecting' } },
       },
       suspecting: {
+        id: 'suspecting',
         entry: 'clearLeader',
         on: {
           canvass: { actions: 'grantPreVote' },
@@ -52,7 +74,9 @@ export const electionStates = {
    */
   preVote: {
     id: 'preVote',
-    entry: ['startPreVote', 'requestPreVotes'],
+    entry: 'startPreVote',
+    initial: 'asking',
+    states: { asking: { entry: 'requestPreVotes', after: { retryMs: { target: 'asking', reenter: true } } } },
     always: { guard: 'hasPreVoteMajority', target: 'scouting' },
     on: {
       canvassReply: { guard: 'isPreVoteForThisRound', actions: 'countPreVote' },
@@ -62,14 +86,21 @@ export const electionStates = {
         { actions: 'reportHigherBallot' },
       ],
     },
-    after: { retryMs: 'preempted.suspecting' },
+    after: { preVoteMs: 'preempted.suspecting' },
   },
   /** A scout runs phase 1 for this node's own ballot. */
   scouting: {
     entry: 'startScout',
     exit: 'stopScout',
+    initial: 'waiting',
+    states: {
+      /** The limit counts the time since the last page of pvalues. */
+      waiting: {
+        on: { scouted: { target: 'waiting', reenter: true } },
+        after: { scoutingMs: { target: '#suspecting', actions: 'backOff' } },
+      },
+    },
     on: { heartbeat: { guard: 'outranks', target: 'preempted', actions: 'followLeader' } },
-    after: { scoutingMs: { target: 'preempted.suspecting', actions: 'backOff' } },
   },
 } as const;
 

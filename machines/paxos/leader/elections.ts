@@ -3,6 +3,7 @@ import { type Address, addressOf, nodeOf, roleOf } from '../../../actors/core/ad
 import type { DoneEvent } from '../../../actors/core/effects.ts';
 import { type Effect, send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
 import type { PeerDown } from '../../../actors/core/program.ts';
+import { Timeouts } from '../../../actors/core/timeouts.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { Agreement } from '../../replication/agreement/agreement.ts';
 import type { Leadership } from '../../replication/replica-messages.ts';
@@ -48,6 +49,7 @@ export interface ElectionContext {
   readonly node: string;
   readonly nodes: readonly string[];
   readonly settings: Pick<PaxosSettings, 'retryMs'> & AcceptorBounds;
+  readonly timeouts: Timeouts;
   readonly isFirstLeader: boolean;
   /** Whether acceptors track reserved ids for this role. */
   readonly reservesIds?: true;
@@ -82,12 +84,14 @@ export interface ElectionContext {
 /** The initial election state. `promised` is at least as high as every ballot that this node has used. */
 interface ElectionInput extends Pick<ElectionContext, 'node' | 'nodes' | 'isFirstLeader' | 'floor'> {
   readonly promised: Ballot;
+  readonly timeouts?: Timeouts | undefined;
 }
 
 export function newElectionContext({ promised, ...input }: ElectionInput) {
   return {
     node: input.node,
     nodes: input.nodes,
+    timeouts: input.timeouts ?? Timeouts.fixed(),
     isFirstLeader: input.isFirstLeader,
     ballot: promised,
     highestSeen: promised,
@@ -116,6 +120,7 @@ export const guards = {
     !context.isReplaying?.() &&
     context.agreement?.mayLead !== false,
   mustStepDown: ({ context }: OnlyContext) => context.hasResigned || context.agreement?.mustStepDown === true,
+  hasSlowDisk: ({ context }: OnlyContext) => context.timeouts.slowDisk.successors.length > 0,
   isNew: ({ context }: OnlyContext) =>
     !context.hasLostJournal && compareBallots(context.highestSeen, LOWEST_BALLOT) === 0,
   isCurrentLeader: ({ context, event }: Arguments) =>
@@ -142,6 +147,7 @@ export const actions = {
   followLeader({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'heartbeat');
     context.highestSeen = event.ballot;
+    context.timeouts.follow(event.ballot.leader);
     context.backOff = 1;
     return announceLeader(context, event.ballot);
   },
@@ -202,6 +208,7 @@ export const actions = {
       nodes,
       fromSlot: Math.max(applied + 1, floor - (settings.slotsRecalled ?? 0)),
       retryMs: settings.retryMs,
+      leader: context.self,
       ...(reservesIds ? { reservesIds } : {}),
     };
     return spawn('scout', keyOf(context.ballot), input);
@@ -213,6 +220,7 @@ export const actions = {
 
   announceSelf({ context }: OnlyContext): Effect[] {
     context.backOff = 1;
+    context.timeouts.follow(context.node);
     return announceLeader(context, context.ballot);
   },
 
@@ -254,6 +262,14 @@ export const actions = {
     return peersOf(context).map((peer) => send<PeerDown>(peer, { type: 'peerDown', peer: context.node }));
   },
 
+  /** Like `announceResignation`, but does not wait for the flush. The message depends on no persistent state. */
+  announceSlowDisk({ context }: OnlyContext): Effect[] {
+    context.timeouts.slowDisk.noteHandOver();
+    return peersOf(context).map((peer) =>
+      sendEarly<PeerDown>(peer, { type: 'peerDown', peer: context.node }),
+    );
+  },
+
   stepDown({ context }: OnlyContext): void {
     context.roundsWithoutQuorum = 0;
     context.backOff = Math.min(context.backOff * 2, BACK_OFF_MAX);
@@ -293,8 +309,12 @@ function peersOf(context: ElectionContext): Address[] {
 }
 
 function isSilent({ roundsWithoutProgress, extraRounds }: ElectionContext): boolean {
-  const rounds = roundsWithoutProgress - ROUNDS_WITHOUT_PROGRESS_MAX - (extraRounds?.() ?? 0);
-  return rounds >= 0 && rounds % (ROUNDS_WITHOUT_PROGRESS_MAX + SILENT_ROUNDS) < SILENT_ROUNDS;
+  if (roundsWithoutProgress < ROUNDS_WITHOUT_PROGRESS_MAX) return false;
+  const extra = extraRounds?.() ?? 0;
+  const rounds = roundsWithoutProgress - ROUNDS_WITHOUT_PROGRESS_MAX - extra;
+  // The silence must outlast the others' election timeout and their pre-vote.
+  const silentRounds = SILENT_ROUNDS + 2 * extra;
+  return rounds >= 0 && rounds % (ROUNDS_WITHOUT_PROGRESS_MAX + silentRounds) < silentRounds;
 }
 
 function heartbeatOf({ ballot }: ElectionContext): Heartbeat {

@@ -10,6 +10,7 @@ export interface LeaderInput extends Pick<ElectionContext, 'extraRounds' | 'isRe
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;
   readonly random: Random;
+  readonly timeouts?: ElectionContext['timeouts'];
   /**
    * The ballot that the local acceptor has promised. It is at least as high as every ballot that this leader
    * has used.

@@ -1,7 +1,6 @@
 import { type Effect, send, spawn, stop } from '../../../actors/core/effects.ts';
-import type { RefusedMessage } from '../../../actors/core/node.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import { enqueue } from '../../replication/sessions/batch.ts';
+import { enqueue, refuse } from '../../replication/sessions/batch.ts';
 import { compareBallots } from '../ballot.ts';
 import type { OpenSlots } from '../messages.ts';
 import type { CommanderInput } from './commander.ts';
@@ -40,12 +39,12 @@ export const actions = {
   enqueueProposal({ context, event }: Arguments): Effect | undefined {
     assertEvent(event, 'propose');
     if (enqueue(context.proposals.pending, event.client, event.chunk, context.settings)) return undefined;
-    return send<RefusedMessage>(event.client, { type: 'refused' });
+    return refuse(event);
   },
 
   refuseProposal({ event }: Arguments): Effect {
     assertEvent(event, 'propose');
-    return send<RefusedMessage>(event.client, { type: 'refused' });
+    return refuse(event);
   },
 
   /**

@@ -41,8 +41,8 @@ export const leader: Statechart<LeaderContext, LeaderEvent, LeaderInput> = setup
       Math.max(1, context.random.next() * context.settings.electionSpreadMs * context.backOff),
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     firstLeaderMs: ({ context }: OnlyContext) => context.settings.electionTimeoutMs * 10,
-    // Grows with each attempt, because acceptors may have a hundred megabytes of pvalues to send.
-    scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5 * context.backOff,
+    preVoteMs: ({ context }: OnlyContext) => context.settings.retryMs,
+    scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5,
   },
 }).createMachine({
   id: 'leader',
@@ -65,7 +65,10 @@ export const leader: Statechart<LeaderContext, LeaderEvent, LeaderInput> = setup
       type: 'parallel',
       entry: ['announceSelf', 'openSlots'],
       exit: 'abandon',
-      always: { guard: 'mustStepDown', target: 'preempted.suspecting', actions: 'announceResignation' },
+      always: [
+        { guard: 'mustStepDown', target: 'preempted.suspecting', actions: 'announceResignation' },
+        { guard: 'hasSlowDisk', target: 'preempted', actions: 'announceSlowDisk' },
+      ],
       states: {
         heartbeats: sendingHeartbeats,
         reading: {

@@ -1,11 +1,11 @@
 import { type Address, addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
-import { type Effect, send } from '../../../actors/core/effects.ts';
-import { assertEvent, assign, setup } from '../../../actors/xstate/library.ts';
+import { awaitDurable, type Effect, send } from '../../../actors/core/effects.ts';
+import { and, assertEvent, assign, setup } from '../../../actors/xstate/library.ts';
+import { followsLatestRequest, NO_REQUESTS, probe, type Requests, withRequest } from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { type Cursor, FIRST_PAGE, isAwaited, isFirstPage } from '../acceptor/pvalue-pages.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';
-import type { P1a, P1b, ScoutMessage } from '../messages.ts';
-import { followsLatestRequest, NO_REQUESTS, probe, type Requests, withRequest } from '../probes.ts';
+import type { P1a, P1b, Scouted, ScoutMessage } from '../messages.ts';
 import { pmax } from '../rules/pmax.ts';
 import { preempts } from '../rules/preemption.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from './ack-set.ts';
@@ -17,6 +17,8 @@ export interface ScoutInput {
   /** The first slot for which to request pvalues. The leader's own replica has applied the earlier slots. */
   readonly fromSlot: Slot;
   readonly retryMs: number;
+  /** The role that is notified of each page. */
+  readonly leader: Address;
   /** Set if the leader assigns only ids that it has reserved. */
   readonly reservesIds?: true;
 }
@@ -77,6 +79,9 @@ export const scout: Statechart<ScoutContext, ScoutEvent, ScoutInput, ScoutOutcom
       promises(context, event) &&
       event.next === undefined &&
       isMajority(addAck(context.promised, event), context.nodes),
+    /** True if no other node has promised, which suffices with flexible quorums. */
+    isOnlyOwnPromise: ({ context: { ballot, nodes, promised }, event }: Arguments) =>
+      nodes.length > 1 && promised.answered.size === 0 && nodeOf(event.from) === ballot.leader,
     hasNextPage: ({ context, event }: Arguments) => promises(context, event) && event.next !== undefined,
     promises: ({ context, event }: Arguments) => promises(context, event),
     isPageLost: ({ context, event }: Arguments) =>
@@ -88,6 +93,8 @@ export const scout: Statechart<ScoutContext, ScoutEvent, ScoutInput, ScoutOutcom
     askAcceptors,
     noteRequest: assign({ requests: ({ context, event }) => withRequest(context.requests, event.from) }),
     askPage: ({ context, event }: Arguments) => sendP1a(context, event.from),
+    reportPage: ({ context }: Arguments) => send<Scouted>(context.leader, { type: 'scouted' }),
+    awaitOwnPromise: () => awaitDurable(0),
     gather: assign(({ context, event }) => {
       assertEvent(event, 'p1b');
       return mergeReply(context, event);
@@ -118,14 +125,20 @@ export const scout: Statechart<ScoutContext, ScoutEvent, ScoutInput, ScoutOutcom
       on: {
         p1b: [
           { guard: 'preempts', target: 'preempted', actions: 'notePreemption' },
+          { guard: and(['isOnlyOwnPromise', 'completesMajority']), target: 'flushing', actions: 'gather' },
           { guard: 'completesMajority', target: 'adopted', actions: 'gather' },
-          { guard: 'hasNextPage', actions: ['gather', 'noteRequest', 'askPage'] },
+          { guard: 'hasNextPage', actions: ['gather', 'noteRequest', 'askPage', 'reportPage'] },
           { guard: 'promises', actions: 'gather' },
         ],
         probeReply: { guard: 'isPageLost', actions: ['noteRequest', 'askPage'] },
       },
       after: { retryMs: { target: 'gathering', reenter: true } },
     },
+    /**
+     * A leader sends its proposals without waiting for a flush. So its ballot must be on its disk first, or it could use
+     * the ballot again after a crash. A promise from another node proves that, but the local one does not.
+     */
+    flushing: { entry: 'awaitOwnPromise', on: { persisted: 'adopted' } },
     adopted: { type: 'final' },
     preempted: { type: 'final' },
   },

@@ -5,8 +5,9 @@ import { judgeData } from '../../replication/agreement/replica-agreement.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import { offerSnapshot } from '../../replication/snapshots/replica-snapshots.ts';
+import { tailFrom } from '../../replication/snapshots/snapshot-tail.ts';
+import { answerProbe, followsLatestRequest, probe, withRequest } from '../../shared/probes.ts';
 import type { Applied, AskProgress, CatchUp, Collect, Decisions, Needed, Progress } from '../messages.ts';
-import { answerProbe, followsLatestRequest, probe, withRequest } from '../probes.ts';
 import { decisionsFrom } from './decisions.ts';
 import {
   type Arguments,
@@ -15,6 +16,7 @@ import {
   otherReplicas,
   type PaxosReplicaContext,
 } from './replica-context.ts';
+import { noteReceiver, releaseTail } from './snapshot-receivers.ts';
 
 /** Limits how long a replica waits before it turns from a replica that has stopped to another one. */
 const PATIENCE_ROUNDS_MAX = 128;
@@ -35,8 +37,9 @@ export const actions = {
 
   noteProgress({ context, event }: Arguments): void {
     assertEvent(event, 'progress');
-    const { applied, durable, floor } = event;
-    context.peers.set(nodeOf(event.from), { applied, durable, floor });
+    const { applied, durable, floor, installing } = event;
+    noteReceiver(context, nodeOf(event.from), event);
+    context.peers.set(nodeOf(event.from), { applied, durable, floor, ...(installing && { installing }) });
     context.peersSinceStart.add(nodeOf(event.from));
     context.peersSinceReport.add(nodeOf(event.from));
     context.state.agreement.noteReport(context.node, nodeOf(event.from), applied, event.changes);
@@ -114,12 +117,11 @@ export const actions = {
     if (catchUp.awaited.size === 0) resetCatchUp(catchUp);
   },
 
+  releaseTail: ({ context }: OnlyContext): void => releaseTail(context),
+
   endCatchUp: ({ context }: OnlyContext): void => resetCatchUp(context.catchUp),
 
-  answerProbe({ event }: Arguments): Effect {
-    assertEvent(event, 'probe');
-    return answerProbe(event);
-  },
+  answerProbe,
 
   sendDecisions({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'catchUp');
@@ -128,13 +130,13 @@ export const actions = {
     const unretainedSlot = Math.max(context.unretainedSlot, deployedSlot, state.agreement.unretainedSlot);
     if (event.fromSlot <= Math.min(unretainedSlot, state.durable))
       return offerSnapshot(context, event.from, event.fromSlot - 1);
-    const batches = decisionsFrom(
-      log,
-      event.fromSlot,
-      state.applied,
-      settings.catchUpBytesMax,
-      context.readBatch,
+    const retained = tailFrom(context.tail, event.fromSlot, settings.catchUpBytesMax).map(
+      ({ batch }) => batch,
     );
+    const batches =
+      retained.length > 0
+        ? retained
+        : decisionsFrom(log, event.fromSlot, state.applied, settings.catchUpBytesMax, context.readBatch);
     if (batches.length > 0) {
       const known = event.fromSlot >= log.range.fromSlot && { ballot: log.range.ballot };
       return [
@@ -189,6 +191,7 @@ function progressOf({ state, floor }: PaxosReplicaContext): Progress {
     applied: state.applied,
     durable: state.durable,
     floor,
+    ...(state.installing && { installing: state.installing }),
     ...(changes && { changes }),
   };
 }

@@ -1,15 +1,17 @@
 import { type Address, addressOf, type Received } from '../../../actors/core/address.ts';
 import type { ReplicaContext, ReplicaEvent } from '../../replication/replica-context.ts';
 import type { ReplicatedState } from '../../replication/replicated-state.ts';
+import type { Batch } from '../../replication/sessions/batch.ts';
+import type { SnapshotTail } from '../../replication/snapshots/snapshot-tail.ts';
+import type { Requests } from '../../shared/probes.ts';
 import type { ReadBatch } from '../acceptor/acceptor-records.ts';
 import type { Slot } from '../ballot.ts';
 import type { PaxosReplicaMessage, Progress } from '../messages.ts';
-import type { Requests } from '../probes.ts';
 import type { PaxosSettings } from '../settings.ts';
 import type { Recalled } from './decided-range.ts';
 import type { DecisionLog } from './decisions.ts';
 
-export interface ReplicaInput extends Partial<Pick<ReplicaContext, 'onSaved' | 'members'>> {
+export interface ReplicaInput extends Partial<Pick<ReplicaContext, 'onSaved' | 'members' | 'timeouts'>> {
   readonly node: string;
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;
@@ -42,7 +44,10 @@ export interface PaxosReplicaContext extends ReplicaContext {
   /** The last slot that may have been decided before this start, once a leader has reported it (replica-readiness.ts). */
   decidedAtStart: Slot | undefined;
   /** The last known progress of the other replicas. */
-  readonly peers: Map<string, Pick<Progress, 'applied' | 'durable' | 'floor'>>;
+  readonly peers: Map<string, Pick<Progress, 'applied' | 'durable' | 'floor' | 'installing'>>;
+  /** The replicas that catch up from a snapshot, each with the first slot that it needs; see snapshot-receivers.ts. */
+  readonly receivers: Map<string, { readonly needed: Slot; silentRounds: number }>;
+  readonly tail: SnapshotTail<{ readonly batch: Batch }>;
   /** The nodes whose replicas have reported their progress since this replica started. */
   readonly peersSinceStart: Set<string>;
   /** The nodes whose replicas have reported their progress since this replica's last report. */

@@ -15,6 +15,7 @@ import {
 } from './decisions.ts';
 import type { Arguments, OnlyContext, PaxosReplicaContext } from './replica-context.ts';
 import { isStoreRestored } from './replica-readiness.ts';
+import { retainApplied } from './snapshot-receivers.ts';
 
 /** Actions with which a replica learns decisions and applies them in slot order. */
 export const actions = {
@@ -71,6 +72,7 @@ function applyDecided({ context }: OnlyContext): Effect[] {
   const effects: Effect[] = [];
   for (let batch = log.decided.get(state.applied + 1); batch !== undefined && admitNext(context, batch);) {
     effects.push(...applyNext(context, batch));
+    if (context.receivers.size > 0) effects.push(...retainApplied(context, batch));
     batch = log.decided.get(state.applied + 1);
   }
   prune(log, state.applied, context.settings.decisionBytesMax);

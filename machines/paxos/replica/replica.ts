@@ -14,6 +14,7 @@ import { replaying } from '../../replication/replica-replay.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import * as snapshots from '../../replication/snapshots/replica-snapshots.ts';
 import { installing } from '../../replication/snapshots/replica-snapshots.ts';
+import { emptyTail } from '../../replication/snapshots/snapshot-tail.ts';
 import * as rollout from '../../replication/versions/replica-rollout.ts';
 import * as feeds from '../../replication/watches/replica-feeds.ts';
 import * as writing from '../../replication/write-behind.ts';
@@ -102,6 +103,8 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     unretainedSlot: input.unretainedSlot ?? 0,
     deployedSlot: input.deployedSlot ?? 0,
     peers: new Map(),
+    receivers: new Map(),
+    tail: emptyTail(),
     peersSinceStart: new Set<string>(),
     peersSinceReport: new Set<string>(),
     floor: 1,
@@ -191,6 +194,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
                 'judgeData',
                 'reportProgress',
                 'collect',
+                'releaseTail',
                 'askDecidedAtStart',
                 'admitHeld',
                 'expireForwarded',
@@ -208,6 +212,9 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
   },
   on: {
     request: { actions: 'submit' },
+    inquiry: { actions: 'answerInquiry' },
+    relay: { actions: 'relay' },
+    proposalRefused: { actions: 'rejectProposal' },
     follow: { actions: 'follow' },
     pollFeed: { actions: 'pollFeed' },
     endFeed: { actions: 'endFeed' },

@@ -1,3 +1,4 @@
+import { SILENCE } from '../../../actors/core/timeouts.ts';
 import type { Member } from '../configuration.ts';
 import type { Position } from '../log.ts';
 import type { PreVote, RequestVote } from '../messages.ts';
@@ -41,8 +42,9 @@ export function isDisruptive(server: ServerContext, { isTransfer }: RequestVote)
 
 /**
  * Returns whether this server has heard from a leader within the election timeout. That leader's lease may rely on the
- * server, which must therefore vote for no candidate, not even for itself (section 6.4.1).
+ * server, which must therefore vote for no candidate, not even for itself (section 6.4.1). The timeout is never
+ * shorter than its setting, which exceeds the lease.
  */
-export function hasActiveLeader({ clock, leaderContactMs, settings }: ServerContext): boolean {
-  return clock.now() - leaderContactMs < settings.electionTimeoutMs;
+export function hasActiveLeader({ timeouts, leaderContactMs, settings }: ServerContext): boolean {
+  return !timeouts.hasExpired(SILENCE, settings.electionTimeoutMs, leaderContactMs);
 }

@@ -1,4 +1,6 @@
-import type { Address } from '../../../actors/core/address.ts';
+import type { Address, Received } from '../../../actors/core/address.ts';
+import { type Effect, send } from '../../../actors/core/effects.ts';
+import type { ProposalRefused, Propose } from '../replica-messages.ts';
 import type { PendingSettings } from '../settings.ts';
 
 /**
@@ -74,6 +76,11 @@ export function enqueue(
   pending.chunks.push(chunk);
   pending.bytes += chunk.byteLength;
   return true;
+}
+
+/** Returns a proposal that was not queued to its replica, which notifies the client. */
+export function refuse({ from, chunk, client }: Received<Propose>): Effect {
+  return send<ProposalRefused>(from, { type: 'proposalRefused', chunk, client });
 }
 
 /** Dequeues the chunks for the next slot. Returns undefined if the queue is empty. */

@@ -1,19 +1,43 @@
-import type { Address } from '../../../actors/core/address.ts';
+import type { Address, Message } from '../../../actors/core/address.ts';
 import type { Explanation, ListedResults } from '../../shared/refusal.ts';
 import type { Difference } from '../agreement/agreement.ts';
 import type { VersionStatus } from '../versions/application-versions.ts';
 
 // Messages between clients and replicas. They are the same for every replication protocol.
 
+/** The fields that route the response to a message that a follower forwards to the leader. */
+export type Forwarded = {
+  /** Set when a replica forwards the message to the leader's node. */
+  readonly client?: Address;
+  /** Set by a client that may be cut off from the leader. The response then returns through the node that forwards. */
+  readonly needsRelay?: true;
+  /** The replica that relays the response. */
+  readonly relay?: Address;
+};
+
 /** A chunk of commands from one session, or a request to open a session. */
-export type Request = {
+export type Request = Forwarded & {
   readonly type: 'request';
   readonly chunk: Uint8Array;
   /** Routes the reply: the session number, or the nonce when opening a session. */
   readonly key: number | string;
-  /** Set when a replica forwards the request to the leader's node. */
-  readonly client?: Address;
 };
+/**
+ * Asks which operations of a session the leader is still working on, beginning with the oldest unanswered one. A client
+ * sends this instead of a large copy. It takes the path of the requests, and the reply that of their results.
+ */
+export type Inquiry = Forwarded & {
+  readonly type: 'inquiry';
+  readonly id: number;
+  readonly session: number;
+  readonly first: number;
+};
+/** The operations before `missing` will get a response. Without `missing`, all operations are waiting their turn. */
+export type InquiryReply = { readonly type: 'inquiryReply'; readonly id: number; readonly missing?: number };
+/** Asks a replica to pass a response on to a client. The client receives it with the field {@link Relayed}. */
+export type Relay = { readonly type: 'relay'; readonly client: Address; readonly message: Message };
+/** Names the node that has produced a response, if another node has passed it on. */
+export type Relayed = { readonly relayedFrom?: string };
 /** The outcome of a chunk. */
 export type Outcome =
   | { readonly kind: 'opened'; readonly nonce: string; readonly session: number }
@@ -182,4 +206,4 @@ export type BackupRequest = {
   readonly isForced?: true;
 };
 
-export type ClientMessage = Request | Query | Follow | StatusRequest | BackupRequest;
+export type ClientMessage = Request | Inquiry | Relay | Query | Follow | StatusRequest | BackupRequest;

@@ -212,6 +212,25 @@ export function isOnlyFor(bytes: Uint8Array, packedName: Uint8Array): boolean {
   return bytes[0] === SIX_ITEMS && Buffer.compare(bytes.subarray(-packedName.length), packedName) === 0;
 }
 
+/** The operations of one session from `first` up to, but not including, `end`. */
+export interface OperationRange {
+  readonly first: number;
+  readonly end: number;
+}
+
+/** Returns the numbers of a chunk's operations in constant time, or undefined for another kind of chunk. */
+export function rangeOf(bytes: Uint8Array): (OperationRange & { readonly session: number }) | undefined {
+  try {
+    const reader = new PackedReader(bytes);
+    if (reader.arrayLength() < 6 || !reader.skipIfEquals(OPERATIONS)) return undefined;
+    const numbers = [reader.value(), reader.value(), reader.value(), reader.arrayLength()] as const;
+    const { session, first } = checkNumbers(...numbers);
+    return { session, first, end: first + numbers[3] };
+  } catch {
+    return undefined;
+  }
+}
+
 /** A chunk for one application whose operations have been validated but not decoded. */
 export interface ScannedChunk extends ChunkNumbers {
   readonly application: string;

@@ -132,6 +132,8 @@ export const actions = {
 
   continueFromSnapshot({ context }: OnlyContext): Effect[] {
     context.state.installed();
+    // The snapshot may include proposed operations, which then get no response.
+    context.proposed.clear();
     context.snapshotFrom = undefined;
     context.idlePeriodsMax = 1;
     return answerWaiting(context);

@@ -2,8 +2,14 @@ import type { Address } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../../actors/core/node.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
-import { answerProbe } from '../../paxos/probes.ts';
-import type { CoordinatorStatus, JournalPage, Opened, Outcome, Outcomes } from '../client-messages.ts';
+import type {
+  CoordinatorStatus,
+  JournalPage,
+  Missing,
+  Opened,
+  Outcome,
+  Outcomes,
+} from '../client-messages.ts';
 import { BadTransactionError } from '../errors.ts';
 import { journalPage } from '../journal-page.ts';
 import { keysOf } from '../locks.ts';
@@ -26,31 +32,33 @@ export const actions = {
 
   admitTransactions({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'commit');
-    const { session: id, first, below, transactions, from } = event;
+    const { session: id, first, below, transactions, inquiry, from } = event;
     const session = context.sessions.use(id, from, below);
     if (session === undefined) {
       const outcomes = transactions.map((_, index): Outcome => [first + index, 'unknown']);
       return [sendOutcomes(from, id, outcomes)];
     }
     const outcomes: Outcome[] = [];
+    const missing: number[] = [];
     let hasRoom = true;
     transactions.forEach((bytes, index) => {
       const number = first + index;
       if (number < session.below || !hasRoom) return;
       hasRoom = session.outcomes.has(number) || hasRoomFor(context, session, number);
-      const known = hasRoom ? admit(context, session, number, bytes) : undefined;
+      if (!hasRoom) return;
+      const isMissing = inquiry !== undefined && !session.outcomes.has(number);
+      const known = isMissing ? undefined : admit(context, session, number, bytes);
+      if (isMissing) missing.push(number);
       if (known !== undefined) outcomes.push(known);
     });
     return [
       ...(outcomes.length > 0 ? [sendOutcomes(from, id, outcomes)] : []),
+      ...(missing.length > 0
+        ? [send<Missing>(from, { type: 'missing', session: id, inquiry: inquiry!, numbers: missing })]
+        : []),
       ...(hasRoom ? [] : [send<RefusedMessage>(from, { type: 'refused' })]),
       ...requestGroups(context),
     ];
-  },
-
-  answerProbe({ event }: Arguments): Effect {
-    assertEvent(event, 'probe');
-    return answerProbe(event);
   },
 
   report({ context, event }: Arguments): Effect {

@@ -147,7 +147,6 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     'END-REQ': { actions: 'answerEndReq' },
     learning: [{ guard: 'isLate' }, { actions: 'challenge' }],
     joined: [{ guard: 'isFollower', actions: 'welcome' }, { guard: 'isLate' }, { actions: 'challenge' }],
-    probe: { actions: 'answerProbe' },
     status: { actions: 'report' },
     journal: { guard: 'isJournalRequest', actions: 'showJournal' },
   },

@@ -2,6 +2,13 @@ import { type Address, addressOf, nodeOf, type Received } from '../../../actors/
 import { type Effect, persist, send } from '../../../actors/core/effects.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
+import {
+  followsLatestRequest,
+  NO_REQUESTS,
+  type Requests,
+  repeatOrProbe,
+  withRequest,
+} from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Outcomes } from '../client-messages.ts';
 import { type GroupJournal, recordOf } from '../journal.ts';
@@ -31,6 +38,8 @@ export interface GroupCoordinatorInput {
 export interface GroupCoordinatorContext extends GroupCoordinatorInput {
   /** How many times the current message (the vote request or the decision) has been sent. */
   attempts: number;
+  /** Counts how often the transactions were sent to each receiver after a probe had shown their loss. */
+  requests: Requests;
 }
 
 type GroupCoordinatorEvent = Received<GroupCoordinatorMessage>;
@@ -75,11 +84,18 @@ export const groupCoordinator: Statechart<
     cannotCommit: ({ context: { group } }: OnlyContext) =>
       hasAllVotes(group) && !decisionOf(group.votes, group.count).commits,
     isParticipant: ({ context, event }: Arguments) => isParticipant(context, event.from),
+    isVoteLost: ({ context, event }: Arguments) =>
+      isUnanswered(context, event) && !context.group.votes.yes.has(nodeOf(event.from)),
+    isLessonLost: ({ context, event }: Arguments) =>
+      isUnanswered(context, event) && event.from === learnerOf(context.group),
     isOver: ({ context }: OnlyContext) => isOver(context),
   },
   actions: {
     recordBegin,
     requestVotes,
+    requestVoteAgain: ({ context, event }: Arguments) =>
+      sendAgain(context, event.from, voteRequestOf(context)),
+    teachAgain: ({ context, event }: Arguments) => sendAgain(context, event.from, lessonOf(context.group)),
     countYes,
     countNo,
     decide,
@@ -91,7 +107,7 @@ export const groupCoordinator: Statechart<
   delays,
 }).createMachine({
   id: 'leader',
-  context: ({ input }) => ({ ...input, attempts: 0 }),
+  context: ({ input }) => ({ ...input, attempts: 0, requests: NO_REQUESTS }),
   initial: 'init',
   states: {
     init: {
@@ -113,6 +129,7 @@ export const groupCoordinator: Statechart<
       on: {
         'VOTE-YES': { guard: 'isParticipant', actions: 'countYes' },
         'VOTE-NO': { guard: 'isParticipant', target: 'aborting', actions: 'countNo' },
+        probeReply: { guard: 'isVoteLost', actions: 'requestVoteAgain' },
         asked: { actions: 'replyUncertain' },
       },
       // A missing vote counts as no.
@@ -129,6 +146,7 @@ export const groupCoordinator: Statechart<
       // A repeated vote suggests that the decision message was lost, so the coordinator resends it.
       on: {
         ACK: { actions: 'countAck' },
+        probeReply: { guard: 'isLessonLost', actions: 'teachAgain' },
         'VOTE-YES': { actions: 'resendDecision' },
         asked: { actions: 'resendDecision' },
       },
@@ -169,13 +187,37 @@ export function requestVotesFrom(
   nodes: readonly string[],
   extraFields: Pick<VoteReq, 'ballot'> = {},
 ): Effect[] {
-  const { group, groups } = context;
+  const { groups } = context;
   context.attempts += 1;
-  const { mark } = groups;
-  if (context.attempts === 1) groups.sentMark = mark;
+  if (context.attempts === 1) groups.sentMark = groups.mark;
+  const message: VoteReq = { ...voteRequestOf(context), ...extraFields };
+  return nodes.map((node) => sendTransactions(context, participantOn(node), message));
+}
+
+export function voteRequestOf({ group, groups }: GroupCoordinatorContext): VoteReq {
   const { id, participants, transactions } = group;
-  const message: VoteReq = { type: 'VOTE-REQ', group: id, participants, transactions, mark, ...extraFields };
-  return nodes.map((node) => send(participantOn(node), message));
+  return { type: 'VOTE-REQ', group: id, participants, transactions, mark: groups.mark };
+}
+
+/** Sends the first attempt of a message with the group's transactions. Later attempts may be probes. */
+function sendTransactions(context: GroupCoordinatorContext, to: Address, message: VoteReq | Learn): Effect {
+  const { attempts, requests, group } = context;
+  return attempts === 1
+    ? send(to, message)
+    : repeatOrProbe(requests, to, message, group.transactions.byteLength);
+}
+
+/** Returns whether the event is the reply to a probe that was sent after the last copy of the transactions. */
+export function isUnanswered(
+  { requests }: GroupCoordinatorContext,
+  event: SharedArguments['event'],
+): boolean {
+  return event.type === 'probeReply' && followsLatestRequest(requests, event);
+}
+
+export function sendAgain(context: GroupCoordinatorContext, to: Address, message: VoteReq | Learn): Effect {
+  context.requests = withRequest(context.requests, to);
+  return send(to, message);
 }
 
 function countYes({ context, event }: Arguments): void {
@@ -247,20 +289,26 @@ export function sendDecision({ context }: OnlyContext): Effect[] {
   const { group } = context;
   context.attempts += 1;
   const message = messageOf(context);
+  const learner = learnerOf(group);
   const isSettled = context.attempts > 1 && isAcknowledgedByAll(context);
   return [
     ...(isSettled ? [] : group.participants)
       .filter((node) => !group.acknowledged.has(node))
       .map((node) => send(participantOn(node), message)),
-    ...sendToLearner(group),
+    ...(learner === undefined ? [] : [sendTransactions(context, learner, lessonOf(group))]),
   ];
 }
 
-function sendToLearner(group: CoordinatedGroup): Effect[] {
-  const { learner, id, transactions, decision = ABORTED } = group;
-  if (learner === undefined || !awaitsLearner(group, learner)) return [];
-  const message: Learn = { type: 'learn', group: id, transactions, refused: decision.refused };
-  return [send(addressOf(learner.node, 'newcomer'), message)];
+/** Returns the address of the joining node, if it has yet to acknowledge the group. */
+function learnerOf(group: CoordinatedGroup): Address | undefined {
+  const { learner } = group;
+  return learner !== undefined && awaitsLearner(group, learner)
+    ? addressOf(learner.node, 'newcomer')
+    : undefined;
+}
+
+function lessonOf({ id, transactions, decision = ABORTED }: CoordinatedGroup): Learn {
+  return { type: 'learn', group: id, transactions, refused: decision.refused };
 }
 
 function countAck({ context, event }: Arguments): void {
@@ -303,6 +351,6 @@ function isParticipant({ group }: GroupCoordinatorContext, from: Address): boole
   return group.participants.includes(nodeOf(from));
 }
 
-function participantOn(node: string): Address {
+export function participantOn(node: string): Address {
   return addressOf(node, 'participant');
 }

@@ -1,6 +1,13 @@
-import { addressOf, type Received } from '../../../actors/core/address.ts';
+import { addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
+import {
+  followsLatestRequest,
+  NO_REQUESTS,
+  type Requests,
+  repeatOrProbe,
+  withRequest,
+} from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { NO_VERSION } from '../../shared/transaction-id.ts';
 import type { AbortReason, Outcome } from '../client-messages.ts';
@@ -29,6 +36,7 @@ interface ValidatorContext extends ValidatorInput {
   readonly reasons: Map<number, AbortReason>;
   decision: Decision;
   attempts: number;
+  requests: Requests;
 }
 
 export interface Validation {
@@ -63,14 +71,24 @@ export const validator: Statechart<ValidatorContext, ValidatorEvent, ValidatorIn
     input: ValidatorInput;
     output: Validation;
   },
-  actions: { askNext, noteVote, reportOutcomes },
+  guards: {
+    isRequestLost: ({ context, event }: Arguments) =>
+      event.type === 'probeReply' && followsLatestRequest(context.requests, event),
+  },
+  actions: { askNext, askAgain, noteVote, reportOutcomes },
   delays: {
     voteTimeoutMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs,
     retryMs: ({ context: { attempts, settings } }: OnlyContext) => retryAfterMs(attempts, settings),
   },
 }).createMachine({
   id: 'validator',
-  context: ({ input }) => ({ ...input, reasons: new Map(), decision: ABORTED, attempts: 0 }),
+  context: ({ input }) => ({
+    ...input,
+    reasons: new Map(),
+    decision: ABORTED,
+    attempts: 0,
+    requests: NO_REQUESTS,
+  }),
   initial: 'asking',
   states: {
     asking: {
@@ -78,7 +96,10 @@ export const validator: Statechart<ValidatorContext, ValidatorEvent, ValidatorIn
       states: {
         asked: { entry: 'askNext', after: { retryMs: { target: 'asked', reenter: true } } },
       },
-      on: { 'VOTE-READ': { target: 'validated', actions: 'noteVote' } },
+      on: {
+        'VOTE-READ': { target: 'validated', actions: 'noteVote' },
+        probeReply: { guard: 'isRequestLost', actions: 'askAgain' },
+      },
       after: { voteTimeoutMs: 'givenUp' },
     },
     validated: { type: 'final', entry: 'reportOutcomes' },
@@ -91,11 +112,24 @@ export const validator: Statechart<ValidatorContext, ValidatorEvent, ValidatorIn
  * Sends the request to the next participant in rotation. A participant may be down, or may hold locks on the
  * keys until it learns a decision.
  */
-function askNext({ context }: OnlyContext): Effect[] {
-  const { participants, number, transactions, groups } = context;
-  const node = participants[context.attempts % participants.length]!;
+function askNext({ context }: OnlyContext): Effect {
+  const { participants, transactions, requests, attempts } = context;
+  const node = participants[attempts % participants.length]!;
+  const to = addressOf(node, 'participant');
+  const message = requestOf(context, node);
   context.attempts += 1;
-  const message: VoteReq = {
+  return attempts < participants.length
+    ? send(to, message)
+    : repeatOrProbe(requests, to, message, transactions.byteLength);
+}
+
+function askAgain({ context, event }: Arguments): Effect {
+  context.requests = withRequest(context.requests, event.from);
+  return send(event.from, requestOf(context, nodeOf(event.from)));
+}
+
+function requestOf({ number, transactions, groups }: ValidatorContext, node: string): VoteReq {
+  return {
     type: 'VOTE-REQ',
     group: number,
     participants: [node],
@@ -103,7 +137,6 @@ function askNext({ context }: OnlyContext): Effect[] {
     mark: groups.mark,
     readOnly: true,
   };
-  return [send(addressOf(node, 'participant'), message)];
 }
 
 function noteVote({ context, event }: Arguments): void {

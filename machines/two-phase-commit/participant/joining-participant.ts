@@ -8,6 +8,7 @@ import {
 } from '../../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
+import { answerProbe } from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { TransactionId } from '../../shared/transaction-id.ts';
 import type { Ack, AskToJoin, Fetch, Joined, JoiningMessage, Learning, Taught } from '../messages.ts';
@@ -102,6 +103,7 @@ export const joiningParticipant: Statechart<JoiningContext, JoiningEvent, Joinin
     becomeMember,
     backOff,
     writeStore,
+    answerProbe,
   },
   delays: {
     retryMs: ({ context: { state } }: OnlyContext) => state.settings.retryMs,
@@ -160,7 +162,7 @@ export const joiningParticipant: Statechart<JoiningContext, JoiningEvent, Joinin
         },
       },
       // Ignore commits from an earlier attempt, which could resurrect keys that have since been deleted.
-      on: { learn: { guard: 'isFromThisAttempt', actions: 'learn' } },
+      on: { learn: { guard: 'isFromThisAttempt', actions: 'learn' }, probe: { actions: 'answerProbe' } },
     },
     /** The node has caught up and no group is open. It now flushes its store. */
     storing: {

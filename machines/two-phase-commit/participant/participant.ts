@@ -1,6 +1,7 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import { checkDelayMs, writeBehind } from '../../replication/write-behind.ts';
+import { answerProbe } from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { checks } from '../client-checks.ts';
 import * as groups from './groups.ts';
@@ -26,7 +27,7 @@ export const participant: Statechart<ParticipantContext, ParticipantEvent, Parti
     isReadOnly: ({ event }) => event.type === 'VOTE-REQ' && event.readOnly === true,
     isNotMember: ({ context: { state } }: OnlyContext) => state.membership.state !== 'member',
   },
-  actions: { ...groups.actions, ...reads.actions, ...upkeep.actions },
+  actions: { ...groups.actions, ...reads.actions, ...upkeep.actions, answerProbe },
   delays: {
     quietMs: ({ context }: OnlyContext) =>
       checkDelayMs(context.state.settings.writeBehindMs, upkeep.guards.mayWrite({ context })),
@@ -110,6 +111,7 @@ export const participant: Statechart<ParticipantContext, ParticipantEvent, Parti
     ],
     'DECISION-REQ': [{ guard: 'isNotMember', actions: 'answerUncertain' }, { actions: 'answerDecisionReq' }],
     fetch: [{ guard: 'isNotMember' }, { actions: 'sendRecords' }],
+    probe: [{ guard: 'isNotMember' }, { actions: 'answerProbe' }],
     done: { actions: 'noteDone' },
     granted: { actions: 'answerGranted' },
     // No action is needed, because any event makes `writeBehind` check the store.

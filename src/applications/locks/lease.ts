@@ -1,11 +1,14 @@
 import { addAbortListener } from 'node:events';
 import type { Cancel, Clock } from '../../../actors/core/world.ts';
 import { isSynodError, SynodError } from '../../../actors/support/errors.ts';
-import { abortError } from '../../client/call-group.ts';
+import { abortError, PERSISTENT } from '../../client/call-group.ts';
 import { Client } from '../../client/client.ts';
 import { ClosedError } from '../../errors.ts';
 import { type LockRequest, lockService } from './application.ts';
 import { Grants } from './grants.ts';
+
+/** A release must reach the cluster even after its timeout, and a busy client must not reject a renewal. */
+const persistentLocks: typeof lockService = Object.assign({ [PERSISTENT]: true }, lockService);
 
 /** The holder gives up after this part of its lease. The rest allows for clocks that run at different rates, and for late timers. */
 const SAFE_PART = 0.9;
@@ -89,7 +92,7 @@ export class Lease {
   release(): Promise<void> {
     const { id, name } = this.#request;
     this.#released ??= this.#client
-      .execute(lockService, { type: 'release', id })
+      .execute(persistentLocks, { type: 'release', id })
       .catch(() => {})
       .finally(this.#cancelClosing);
     this.#stopRenewing(new LockLostError(name, 'released'));
@@ -104,7 +107,7 @@ export class Lease {
     for (let attempt = 1, lateGrants = 0; ; attempt++) {
       const sentMs = this.#clock.now();
       const result = await this.#client
-        .execute(lockService, { ...operation, attempt }, options)
+        .execute(persistentLocks, { ...operation, attempt }, options)
         .catch(ignoreTransient(waits));
       signal.throwIfAborted();
       if (result?.token === undefined) {
@@ -124,7 +127,7 @@ export class Lease {
         // The round trip is too long for this lease. Further renewals would only block the others.
         if (!waits) throw new LockLostError(operation.name, 'expired');
         await this.#client
-          .execute(lockService, { type: 'release', id: operation.id }, options)
+          .execute(persistentLocks, { type: 'release', id: operation.id }, options)
           .catch(ignoreTransient(waits));
       }
     }
@@ -145,7 +148,7 @@ export class Lease {
       if (signal.aborted) return;
       const sentMs = this.#clock.now();
       const isHeld = await this.#client
-        .execute(lockService, operation, { timeoutMs: NO_TIMEOUT })
+        .execute(persistentLocks, operation, { timeoutMs: NO_TIMEOUT })
         .catch(() => undefined);
       if (signal.aborted) return;
       // The owner may have seen the old deadline pass.

@@ -15,10 +15,8 @@ export interface PendingCommit {
   /** The latest slot known when the transaction was first sent. */
   fromSlot: number | undefined;
   sentMs: number;
-  /** For each node that was sent a copy, the number of probes that the client had sent before the latest copy. */
-  copies: ReadonlyMap<string, number> | undefined;
-  /** True if a probe was sent instead of the latest copy. */
-  isHeld: boolean;
+  /** The number of inquiries that the client had sent before the latest copy. Undefined if a copy is due. */
+  inquiriesBefore: number | undefined;
 }
 
 /** The transactions sent within one session with a leader, indexed by sequence number. */

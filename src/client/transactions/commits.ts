@@ -1,11 +1,12 @@
 import type { Message } from '../../../actors/core/address.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
-import { type Probe, type ProbeReply, REPEATED_BYTES_MAX } from '../../../machines/paxos/probes.ts';
 import type { Redirect } from '../../../machines/paxos-commit/messages.ts';
 import { bytesOf } from '../../../machines/replication/sessions/batch.ts';
+import { REPEATED_BYTES_MAX } from '../../../machines/shared/probes.ts';
 import {
   COORDINATOR,
   type Commit,
+  type Missing,
   type Open,
   type Opened,
   type Outcomes,
@@ -29,6 +30,7 @@ const BYTES_MAX = 1024 * 1024;
 const LATE_ANSWER_MS = 20;
 /** The `sentMs` of a commit that is due immediately. */
 const NEVER = Number.NEGATIVE_INFINITY;
+const NO_BYTES = new Uint8Array();
 
 /** What a client knows about the coordinators of its cluster. */
 export interface Coordinators {
@@ -67,10 +69,8 @@ export class Commits implements GatewayUser {
   /** Names the requests for the next session. Retries share it, because any of them may get a slow response. */
   #nonce: string | undefined;
   #nonces = 0;
+  #inquiries = 0;
   readonly #backoff: Backoff;
-  #probes = 0;
-  /** The latest probe that each node has replied to. Everything sent before it has arrived or is lost. */
-  readonly #probeReplies = new Map<string, number>();
 
   constructor(
     name: string,
@@ -111,8 +111,7 @@ export class Commits implements GatewayUser {
       call,
       fromSlot: undefined,
       sentMs: NEVER,
-      copies: undefined,
-      isHeld: false,
+      inquiriesBefore: undefined,
     });
     this.#gateway.noteWaiting();
     return call.promise;
@@ -146,7 +145,7 @@ export class Commits implements GatewayUser {
   receive(message: Message, node: string): void {
     if (message.type === 'opened') this.#noteOpened(message as Opened, node);
     else if (message.type === 'outcomes') this.#noteOutcomes(message as Outcomes);
-    else if (message.type === 'probeReply') this.#noteProbeReply(message as ProbeReply, node);
+    else if (message.type === 'missing') this.#noteMissing(message as Missing);
     else if (node !== this.#leader) return;
     else if (message.type === 'redirect') {
       const { leader } = message as Redirect;
@@ -179,13 +178,20 @@ export class Commits implements GatewayUser {
   /** Expires and resends overdue commits. Returns true while anything is pending. */
   tick(nowMs: number): boolean {
     this.#expire(nowMs);
-    const isOpeningLate = this.#opening?.isDue(nowMs) === true;
+    this.#retryLate(nowMs);
+    return this.inFlight > 0 || this.#opening !== undefined;
+  }
+
+  #retryLate(nowMs: number): void {
+    const late = this.#leader;
+    const isOpeningLate = this.#opening?.isDue(nowMs, this.#extraMs) === true;
     const isLate = ({ commits }: CommitSession) => commits.some((commit) => this.#isDue(commit, nowMs));
-    if (this.#canFailOver && (isOpeningLate || this.#sessions.some(isLate))) this.#tryNext();
-    if (this.#opening?.retryIfDue(nowMs)) this.#sendOpen(this.#opening);
+    if (!isOpeningLate && !this.#sessions.some(isLate)) return;
+    if (this.#canFailOver && !this.#gateway.links.isTransferring(late)) this.#tryNext();
+    if (this.#opening?.retryIfDue(nowMs, this.#extraMs)) this.#sendOpen(this.#opening);
     const sent = this.#sessions.filter((session) => this.#sendDue(session, nowMs));
     if (sent.length > 0) this.#backoff.retry(nowMs);
-    return this.inFlight > 0 || this.#opening !== undefined;
+    this.#gateway.links.probeIfNeeded(this.#name, late);
   }
 
   close(): void {
@@ -200,6 +206,10 @@ export class Commits implements GatewayUser {
   /** Whether another node may take over from the leader. */
   get #canFailOver(): boolean {
     return this.#candidates.length > 1;
+  }
+
+  get #extraMs(): number {
+    return this.#gateway.links.extraMs(this.#leader);
   }
 
   get #sessions(): readonly CommitSession[] {
@@ -228,29 +238,25 @@ export class Commits implements GatewayUser {
     this.#gateway.requestFlush();
   }
 
-  #noteProbeReply({ request }: ProbeReply, node: string): void {
-    this.#probeReplies.set(node, Math.max(request, this.#probeReplies.get(node) ?? 0));
-    if (node !== this.#leader) return;
-    for (const session of this.#sessions) {
-      session.commits.forEach((commit) => {
-        if (commit.isHeld && !this.#mayBeUnderway(commit)) commit.sentMs = NEVER;
-      });
-      this.#sendDue(session, this.#gateway.clock.now());
+  #noteMissing({ session: id, inquiry, numbers }: Missing): void {
+    const session = this.#sessions.find(({ number }) => number === id);
+    if (session === undefined) return;
+    for (const number of numbers) {
+      const commit = session.commits.at(number);
+      // The response says nothing about a copy that has left after the inquiry.
+      if (commit?.inquiriesBefore === undefined || commit.inquiriesBefore >= inquiry) continue;
+      commit.inquiriesBefore = undefined;
+      commit.sentMs = NEVER;
     }
-  }
-
-  /** Returns whether a copy of the commit may still be on its way to the leader. */
-  #mayBeUnderway({ copies }: PendingCommit): boolean {
-    const probes = copies?.get(this.#leader);
-    return probes !== undefined && probes >= (this.#probeReplies.get(this.#leader) ?? 0);
+    this.#sendDue(session, this.#gateway.clock.now());
   }
 
   /** Schedules an early retry of everything sent to the leader, which is overloaded. */
   #noteRejection(): void {
     const nowMs = this.#gateway.clock.now();
-    this.#opening?.postpone(nowMs);
+    this.#opening?.postpone(nowMs, this.#extraMs);
     this.#session?.commits.forEach((commit) => {
-      commit.sentMs = this.#backoff.postponed(commit.sentMs, nowMs);
+      commit.sentMs = this.#backoff.postponed(commit.sentMs, nowMs, this.#extraMs);
     });
   }
 
@@ -262,57 +268,52 @@ export class Commits implements GatewayUser {
   }
 
   #isDue({ sentMs }: PendingCommit, nowMs: number): boolean {
-    return nowMs - sentMs >= this.#backoff.waitMs;
+    return nowMs - sentMs >= this.#backoff.waitMs + this.#extraMs;
   }
 
-  /**
-   * Sends the due commits from `from` on, in as many messages as needed. Returns whether any were due. A probe takes
-   * the place of large messages that may still be on their way, because copies would fill a slow link.
-   */
-  #sendDue({ number, commits }: CommitSession, nowMs: number, from = commits.first): boolean {
-    const below = commits.first;
+  /** Sends the due commits from `from` on, in as many messages as needed. Returns whether any were due. */
+  #sendDue(session: CommitSession, nowMs: number, from = session.commits.first): boolean {
     let hasSent = false;
-    let needsProbe = false;
-    for (let first = from; first < commits.next;) {
-      const transactions = this.#takeDue(commits, first, nowMs);
-      if (transactions.length > 0) {
-        const oldest = commits.at(first)!;
-        const isHeld = this.#mayBeUnderway(oldest) && bytesOf(transactions) > REPEATED_BYTES_MAX;
-        const copies = isHeld ? oldest.copies : new Map(oldest.copies).set(this.#leader, this.#probes);
-        for (let index = 0; index < transactions.length; index++) {
-          const commit = commits.at(first + index)!;
-          commit.copies = copies;
-          commit.isHeld = isHeld;
-        }
-        const { fromSlot } = oldest;
-        const slot = fromSlot === undefined ? {} : { fromSlot };
-        const message: Commit = { type: 'commit', session: number, first, below, transactions, ...slot };
-        if (isHeld) needsProbe = true;
-        else this.#gateway.send(this.#name, this.#leader, message, COORDINATOR);
-        hasSent = true;
-      }
-      first += Math.max(transactions.length, 1);
+    for (let first = from; first < session.commits.next;) {
+      const due = this.#takeDue(session.commits, first, nowMs);
+      if (due.length > 0) this.#send(session, first, due);
+      hasSent ||= due.length > 0;
+      first += Math.max(due.length, 1);
     }
-    if (needsProbe) this.#sendProbe();
     return hasSent;
   }
 
-  #sendProbe(): void {
-    const message: Probe = { type: 'probe', request: ++this.#probes };
+  /** An inquiry takes the place of large transactions that may be under way, because copies would fill a slow link. */
+  #send({ number, commits }: CommitSession, first: number, due: readonly PendingCommit[]): void {
+    const { fromSlot, inquiriesBefore } = due[0]!;
+    const transactions = due.map(({ transaction }) => transaction);
+    const isInquiry = inquiriesBefore !== undefined && bytesOf(transactions) > REPEATED_BYTES_MAX;
+    if (!isInquiry) for (const commit of due) commit.inquiriesBefore = this.#inquiries;
+    const message: Commit = {
+      type: 'commit',
+      session: number,
+      first,
+      below: commits.first,
+      transactions: isInquiry ? transactions.fill(NO_BYTES) : transactions,
+      ...(fromSlot !== undefined && { fromSlot }),
+      ...(isInquiry && { inquiry: ++this.#inquiries }),
+    };
     this.#gateway.send(this.#name, this.#leader, message, COORDINATOR);
   }
 
-  /** Returns the consecutive due transactions that fit in one message, and marks them as sent. */
-  #takeDue(commits: CommitSession['commits'], from: number, nowMs: number): Uint8Array[] {
-    const transactions: Uint8Array[] = [];
-    for (let bytes = 0; transactions.length < TRANSACTIONS_MAX && bytes < BYTES_MAX;) {
-      const commit = commits.at(from + transactions.length);
+  /** Returns the consecutive due commits that fit in one message, and marks them as sent. All or none need a copy. */
+  #takeDue(commits: CommitSession['commits'], from: number, nowMs: number): PendingCommit[] {
+    const due: PendingCommit[] = [];
+    const needsCopy = commits.at(from)?.inquiriesBefore === undefined;
+    for (let bytes = 0; due.length < TRANSACTIONS_MAX && bytes < BYTES_MAX;) {
+      const commit = commits.at(from + due.length);
       if (commit === undefined || !this.#isDue(commit, nowMs)) break;
+      if ((commit.inquiriesBefore === undefined) !== needsCopy) break;
       commit.sentMs = nowMs;
-      transactions.push(commit.transaction);
+      due.push(commit);
       bytes += commit.transaction.length;
     }
-    return transactions;
+    return due;
   }
 
   /**

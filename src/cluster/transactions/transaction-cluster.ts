@@ -217,7 +217,7 @@ export class TransactionCluster extends NodeGroup {
   status(): Promise<TransactionClusterStatus> {
     return this.calls.run('reading the status', async () => {
       const reports = await this.#observer.observe(this.host.nodes);
-      return transactionStatusOf(reports, reports.leader ?? this.#leader, this.topology);
+      return transactionStatusOf(reports, reports.leader ?? this.#leader, this.topology, this.gateway.links);
     });
   }
 

@@ -1,3 +1,5 @@
+import type { MeasuredTimes } from '../../../actors/core/response-times.ts';
+import type { NodeLinks } from '../../client/node-links.ts';
 import type { Topology } from '../topology.ts';
 import type { TransactionReports } from './transaction-observer.ts';
 
@@ -17,6 +19,8 @@ export interface TransactionNodeStatus {
   readonly pending: number | undefined;
   /** The number of records in the node's journal. */
   readonly records: number | undefined;
+  /** The times that the node has measured, which its timeouts follow. Absent if the node does not respond. */
+  readonly times?: MeasuredTimes;
 }
 
 /** The result of `cluster.status()` for two-phase commit. */
@@ -32,6 +36,7 @@ export function transactionStatusOf(
   { coordinator, participants }: TransactionReports,
   leader: string,
   topology: Topology,
+  links: NodeLinks,
 ): TransactionClusterStatus {
   const roleOf = (name: string): TransactionNodeStatus['role'] => {
     if (name === leader) return 'leader';
@@ -46,12 +51,14 @@ export function transactionStatusOf(
     nodes: topology.nodes.map((name) => {
       const participant = participants.get(name);
       const own = name === leader ? coordinator : participant;
+      const times = own && links.timesOf(name);
       return {
         node: Number(name),
         up: topology.isUp(name),
         role: roleOf(name),
         pending: name === leader ? coordinator?.open.length : participant?.undecided.length,
         records: own?.records,
+        ...(times && { times }),
       };
     }),
     cut: topology.cut.map(([a, b]) => [Number(a), Number(b)]),

@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 import { roleOf } from '../../../actors/core/address.ts';
+import type { MeasuredTimes } from '../../../actors/core/response-times.ts';
 import { inert } from '../../../actors/support/inert.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
@@ -87,7 +88,7 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
     reporting,
   ]);
   const remarks: string[] = [];
-  const rows = nodes.map(({ node, up, leads, member, applied, durable }): StatusRow => {
+  const rows = nodes.map(({ node, up, leads, member, applied, durable, times }): StatusRow => {
     const own = reports.find((report) => report?.node === String(node))?.leader;
     if (own?.isRejoining)
       remarks.push(`node ${node} has lost its journal, and has no vote until a majority has repaired it`);
@@ -99,7 +100,7 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
           ballot: own?.term,
         };
     // An acknowledged write is durable in the journals long before a store has it in a checkpoint.
-    return { node, state, details, columns: { applied, checkpoint: durable } };
+    return { node, state, details, columns: { applied, checkpoint: durable }, lastColumns: columnsOf(times) };
   });
   if (!cluster.hasQuorum())
     remarks.push('nothing can be committed, because no majority of the voters is up and connected');
@@ -126,6 +127,14 @@ async function replicationStatus(cluster: Cluster): Promise<Status> {
   return { noun: 'node', rows, cut, remarks, deferred, versions, differences };
 }
 
+function columnsOf(times: MeasuredTimes | undefined): Record<string, Cell> {
+  const roundTrips = Object.values(times?.roundTripMs ?? {});
+  return {
+    'flush ms': times?.flushMs,
+    'round trip ms': roundTrips.length === 0 ? undefined : Math.max(...roundTrips),
+  };
+}
+
 function raftRoleOf(leads: boolean, hasVote: boolean): string {
   if (leads) return 'leader';
   return hasVote ? 'follower' : 'learner';
@@ -137,7 +146,7 @@ async function transactionStatus(cluster: TransactionCluster): Promise<Status> {
   const rounds = isReplicated
     ? await Promise.all(nodes.map(({ node }) => TransactionCluster.roundOf(cluster, node)))
     : [];
-  const rows = nodes.map(({ node, up, role, pending, records }, index): StatusRow => {
+  const rows = nodes.map(({ node, up, role, pending, records, times }, index): StatusRow => {
     const roles = up
       ? rolesOf({ leader: role === 'leader', follower: node !== 0, acceptor: isReplicated })
       : undefined;
@@ -147,6 +156,7 @@ async function transactionStatus(cluster: TransactionCluster): Promise<Status> {
       state: stateOf(up, role === 'leader', role === 'learner'),
       details,
       columns: { pending, records },
+      lastColumns: columnsOf(times),
     };
   });
   const blocked = cluster.canDecide()

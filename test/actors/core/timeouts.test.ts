@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Message } from '../../../actors/core/address.ts';
 import { send, sendEarly } from '../../../actors/core/effects.ts';
-import { type PeerBusy, Timeouts } from '../../../actors/core/timeouts.ts';
+import { type PeerBusy, type TimeLimits, Timeouts, WORK } from '../../../actors/core/timeouts.ts';
 import { VirtualClock } from '../../../actors/hosts/simulated/virtual-clock.ts';
 import { puppetNode } from './puppet-node.ts';
 
@@ -13,7 +13,7 @@ const busy = (mebibytes: number): PeerBusy => ({ type: 'peerBusy', bytes: mebiby
 const blob = (bytes: number) => ({ type: 'blob', bytes: new Uint8Array(bytes) });
 
 /** Creates a node whose puppet has started a timer of {@link NAP_MS}. */
-function napping(delays = ['napMs']) {
+function napping(delays: TimeLimits[string] = { napMs: WORK }) {
   const clock = new VirtualClock();
   const timeouts = new Timeouts({ clock, delays: { puppet: delays }, peers: () => ['n', 'peer'] });
   const node = puppetNode({}, { peerWatcher: 'puppet', timeouts }, clock);
@@ -89,7 +89,7 @@ describe('the timeouts of a node', () => {
   });
 
   it('do not include the other timers', () => {
-    const { deliver, firesAtMs } = napping(['otherMs']);
+    const { deliver, firesAtMs } = napping({ otherMs: WORK });
     deliver(busy(15));
     expect(firesAtMs()).to.equal(NAP_MS);
   });

@@ -39,7 +39,7 @@ describe('a server that is partitioned from the leader', () => {
   it('fetches entries from a server that rejects its pre-vote with a higher commit index', () => {
     const driver = cutOff();
     expect(sent(driver.preVoteReply('2', 4, false, { commit: 5 }), 'fetch')).to.deep.equal([
-      ['2/server', { type: 'fetch', previous: at(1, 1) }],
+      ['2/server', { type: 'fetch', previous: at(1, 1), last: at(2, 3) }],
     ]);
     expect(
       driver.preVoteReply('2', 4, false, { commit: 1 }),
@@ -63,7 +63,9 @@ describe('a server that is partitioned from the leader', () => {
     const leader = new ServerDriver();
     leader.lead();
     leader.appended('1', 1, 1);
-    expect(leader.receive({ type: 'fetch', previous: at(0, 0) }, '2/server')).to.deep.equal([]);
+    expect(leader.receive({ type: 'fetch', previous: at(0, 0), last: at(0, 0) }, '2/server')).to.deep.equal(
+      [],
+    );
   });
 
   it('replaces conflicting entries with fetched ones, persists them and delivers them', () => {
@@ -127,11 +129,11 @@ describe('a server that is partitioned from the leader', () => {
 
 describe('a server that receives a fetch request', () => {
   const bytes = bytesOf(entry(3, 1).batch);
-  function asked(index: number, catchUpBytesMax = bytes * 9) {
+  function asked(index: number, catchUpBytesMax = bytes * 9, last = at(index, 2)) {
     const log = logWith([entry(3, 1), entry(3, 2), entry(3, 3)], at(5, 2));
     const driver = new ServerDriver({ term: 3, log, applied: 5, settings: { catchUpBytesMax } });
     driver.commit(3, 7, at(7, 3));
-    return sent(driver.receive({ type: 'fetch', previous: at(index, 2) }, '2/server'));
+    return sent(driver.receive({ type: 'fetch', previous: at(index, 2), last }, '2/server'));
   }
 
   it('replies with committed entries only, up to `catchUpBytesMax`', () => {
@@ -141,6 +143,11 @@ describe('a server that receives a fetch request', () => {
     expect(asked(5), 'entry 8 is not committed').to.deep.equal(fetched(entry(3, 1), entry(3, 2)));
     expect(asked(5, bytes)).to.deep.equal(fetched(entry(3, 1)));
     expect(asked(7)).to.deep.equal([]);
+  });
+
+  it('offers no snapshot to a server with a low commit index whose log reaches its own', () => {
+    const fetched = { type: 'fetched', term: 3, previous: at(6, 3), entries: [entry(3, 2)], commit: 7 };
+    expect(asked(4, bytes * 9, at(6, 3))).to.deep.equal([['2/server', fetched]]);
   });
 
   it('offers a snapshot if the requested entries are compacted (chapter 5)', () => {

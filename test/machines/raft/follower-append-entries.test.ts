@@ -178,7 +178,7 @@ describe('a Raft follower (thesis, section 3.5)', () => {
       driver.commit(3, 1, at(2, 3));
       const effects = driver.heartbeat(3, 9);
       expect(sent(effects)).to.deep.equal([
-        ['1/server', { type: 'heartbeatReply', term: 3, round: 9, commit: 1, leaderCommit: 1 }],
+        ['1/server', { type: 'heartbeatReply', term: 3, round: 9, commit: 1, leaderCommit: 1, received: 2 }],
       ]);
       expect(early(effects)).to.deep.equal(['heartbeatReply']);
     });

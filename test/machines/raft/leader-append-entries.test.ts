@@ -4,7 +4,7 @@ import type { AppendEntries, Heartbeat } from '../../../machines/raft/messages.t
 import { LOG_ENTRIES_MAX } from '../../../machines/raft/records.ts';
 import { bytesOf, NO_OP } from '../../../machines/replication/sessions/batch.ts';
 import { early, persisted, receivers, sent } from '../role-driver.ts';
-import { CLIENT, logOf, ServerDriver } from './server-driver.ts';
+import { logOf, ServerDriver } from './server-driver.ts';
 import { at, entry, settings } from './values.ts';
 
 const { heartbeatMs, retryMs, quorumTimeoutMs, electionTimeoutMs } = settings();
@@ -105,7 +105,7 @@ describe('a Raft leader', () => {
     expect(driver.status().pending).to.equal(1);
     driver.heartbeat(2);
     expect(driver.status().pending).to.equal(0);
-    expect(receivers(driver.propose(9), 'refused')).to.deep.equal([CLIENT]);
+    expect(receivers(driver.propose(9), 'proposalRefused')).to.deep.equal(['0/replica']);
   });
 
   describe('appending (section 3.5)', () => {
@@ -151,9 +151,9 @@ describe('a Raft leader', () => {
 
     it('rejects commands beyond `pendingBytesMax`', () => {
       const driver = leading({ settings: { uncommittedMax: 0, pendingBytesMax: 1 } });
-      expect(receivers(driver.propose(1), 'refused')).to.deep.equal([]);
-      expect(receivers(driver.propose(2), 'refused'), 'the reserve').to.deep.equal([]);
-      expect(receivers(driver.propose(3), 'refused')).to.deep.equal([CLIENT]);
+      expect(receivers(driver.propose(1), 'proposalRefused')).to.deep.equal([]);
+      expect(receivers(driver.propose(2), 'proposalRefused'), 'the reserve').to.deep.equal([]);
+      expect(receivers(driver.propose(3), 'proposalRefused')).to.deep.equal(['0/replica']);
     });
 
     it('appends pending commands once compaction frees space in the log', () => {

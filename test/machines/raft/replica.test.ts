@@ -289,10 +289,17 @@ describe('the replica of a Raft node', () => {
 
     it('drops entries that arrive during the installation and requests them again afterwards', () => {
       const driver = installing();
-      driver.committed(1, commandsFrom(1, 6));
+      driver.committed(1, commandsFrom(1, 4));
       expect(driver.state.applied).to.equal(0);
       installAll(driver);
       expect(sent(driver.flush(), 'handOver')).to.deep.equal([['0/server', { type: 'handOver', index: 5 }]]);
+    });
+
+    it('abandons the snapshot if the log turns out to have all its entries', () => {
+      const driver = installing();
+      const effects = driver.committed(1, commandsFrom(1, 6));
+      expect(driver.state.installing).to.equal(undefined);
+      expect(sent(effects, 'handOver')).to.deep.equal([['0/server', { type: 'handOver', index: 0 }]]);
     });
 
     it('requests a snapshot piece again if it is lost or corrupt', () => {

@@ -454,7 +454,8 @@ for (const protocol of ['raft', 'paxos'] as const) {
         expect(await test.read()).to.equal(11);
         // A snapshot may have repaired the node.
         expect(await test.read(red, odd)).to.be.oneOf([DIFFER, 11]);
-        expect(test.warnings.filter((message) => !message.includes(`Node ${odd} differs`))).to.deep.equal([]);
+        const expected = new RegExp(`Node ${odd} differs|cannot catch up`);
+        expect(test.warnings.filter((message) => !expected.test(message))).to.deep.equal([]);
         expect(test.stops).to.deep.equal([]);
       }
     });
@@ -463,7 +464,8 @@ for (const protocol of ['raft', 'paxos'] as const) {
       for (const seed of seeds(2, 50)) {
         await using test = await start(optionsOf(seed));
         expect(await runFaults(test, seed)).to.satisfy((all: unknown[]) => all.every(Number.isInteger));
-        expect(test.warnings).to.deep.equal([]);
+        // The short log keeps almost nothing.
+        expect(test.warnings.filter((message) => !message.includes('cannot catch up'))).to.deep.equal([]);
         expect(await test.ready()).to.not.include(false);
       }
     });

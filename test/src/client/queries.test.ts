@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { kv, openKeyValueStore } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
+import type { Message } from '../../../actors/core/address.ts';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type {
   Answers,
@@ -88,7 +89,7 @@ describe('concurrent queries', () => {
     expect(await values).to.deep.equal(['A', undefined, '', 'D']);
   });
 
-  it('are not resent while they wait behind large responses, but are if a later one overtakes them', async () => {
+  it('are not resent while they wait behind large responses, but are once a probe has overtaken them', async () => {
     const { host, store } = openStore();
     for (const key of KEYS) {
       store.get(key).catch(() => {});
@@ -100,7 +101,12 @@ describe('concurrent queries', () => {
       await host.pass(200);
       host.answer(query, { type: 'answers', id: idOf(query), first: 0, answers: [['x']], isLarge: true });
     }
-    expect(host.arrived.map(idOf)).to.deep.equal([idOf(lost)]);
+    const probes = host.arrived.splice(0);
+    expect(new Set(probes.map(({ message }) => message.type))).to.have.keys('synod.probe');
+    host.answer(probes[0], { ...probes[0]!.message, type: 'synod.probeReply', limitMs: 0 } as Message);
+    await host.pass(5000);
+    const resent = host.arrived.filter(({ message }) => message.type === 'query');
+    expect(idOf(resent[0])).to.equal(idOf(lost));
     await host.pass(20_000);
   });
 

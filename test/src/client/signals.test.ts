@@ -53,7 +53,7 @@ for (const protocol of PROTOCOL_NAMES) {
       expect(await drive(client.execute(counter, ['a', 4], { idempotencyKey: 'k' }))).to.equal(7);
     });
 
-    it('rejects at once after the operation was sent, which still takes effect once and in order', async () => {
+    it('rejects at once after the operation was sent, and does not send it again', async () => {
       await using running = await connect(protocol);
       const { client, drive, stopper, signal, setLinks, wait } = running;
       await setLinks('disconnect');
@@ -63,8 +63,8 @@ for (const protocol of PROTOCOL_NAMES) {
       expect((await aborted).message).to.include('may still take effect');
       const next = client.execute(counter, ['a', 10]);
       await setLinks('connect');
-      expect(await drive(next)).to.equal(11);
-      expect(await drive(client.execute(counter, ['a', 1], { idempotencyKey: 'k' }))).to.equal(1);
+      expect(await drive(next)).to.equal(10);
+      expect(await drive(client.execute(counter, ['a', 1], { idempotencyKey: 'k' }))).to.equal(11);
       expect(client.inFlight).to.equal(0);
     });
 

@@ -225,6 +225,9 @@ export class ThreadWorld implements World {
           if (this.#isRunning) this.#inboundFrom(from).take(frame);
           else this.#earlyFrames?.push({ frame, from });
         },
+        arriving: (from) => {
+          if (this.#isRunning) this.#node.noteArriving(from);
+        },
         down: (peer) => this.#notePeerDown(peer),
         warn,
       });

@@ -28,7 +28,7 @@ export interface StateDescription {
 }
 
 /** The fields that never change or have no state. */
-const CONSTANT = new Set(['settings', 'random', 'clock']);
+const CONSTANT = new Set(['settings', 'random', 'clock', 'timeouts']);
 
 /**
  * All timestamps older than this are treated as equal, because every timeout that depends on them has

@@ -63,6 +63,8 @@ const MARGIN_MS = 0.1;
 export class NodeRun implements World {
   readonly random: Random;
   readonly clock: Clock;
+  /** Any timer may fire at any time here, and measured times would make all states differ. */
+  readonly hasFixedTimeouts = true;
   readonly journal: MemoryJournal;
   readonly store: MemoryJournal;
   readonly inspect = undefined;

@@ -4,7 +4,7 @@ import type { ChatServiceClient } from '../../../applications/chat-service/clien
 import { openChatroom } from '../../../applications/chatroom/client.ts';
 import { type KeyValueStore, openKeyValueStore } from '../../../applications/key-value-store/client.ts';
 import { openLocks } from '../../../applications/locks/client.ts';
-import type { Client } from '../../../client/client.ts';
+import { Client } from '../../../client/client.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { LinkEndpoint, LinkOptions } from '../../../cluster/link-controls.ts';
 import type { ProtocolName } from '../../../cluster/protocols.ts';
@@ -43,7 +43,7 @@ class ClusterSystem implements ChatSystem {
   }
 
   async join(sender: string): Promise<ChatMember> {
-    this.#client ??= this.#cluster.client();
+    this.#client ??= this.#cluster.client().then(Client.persist);
     const client = await this.#client;
     return {
       room: openChatroom(this.#cluster, client, sender),
@@ -54,7 +54,7 @@ class ClusterSystem implements ChatSystem {
   }
 
   client(): Promise<ChatServiceClient> {
-    return this.#cluster.client();
+    return this.#cluster.client().then(Client.persist);
   }
 
   crash(server: number): Promise<void> {

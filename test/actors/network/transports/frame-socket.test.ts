@@ -20,7 +20,7 @@ class Connection {
       new FrameSocket(socket, this.clock, 1000, {
         frame: () => {},
         closed: (reason) => this.ended.push(`${end} at ${this.clock.now()} ms: ${reason?.message}`),
-      });
+      }).trust();
     }
   }
 

@@ -91,7 +91,7 @@ function active(overrides: Partial<LeaderInput> = {}, accepted: readonly Pvalue[
 function preVote(overrides: Partial<LeaderInput> = {}) {
   const driver = leading({ promised: ballot(3, 'b'), ...overrides });
   const effects = driver.role.pass(electionSpreadMs / 2);
-  expect(driver.role.state).to.equal('preVote');
+  expect(driver.role.is('preVote')).to.equal(true);
   return { ...driver, entered: effects };
 }
 
@@ -107,7 +107,7 @@ describe('the leader (PMMC, figure 7)', () => {
   describe('in a new cluster', () => {
     it('starts phase 1 immediately on the node designated as the first leader', () => {
       const { role } = leading({ isFirstLeader: true });
-      expect(role.state).to.equal('scouting');
+      expect(role.is('scouting')).to.equal(true);
       expect(scoutOf(role.started)).to.deep.equal({
         ballot: ballot(1, 'a'),
         nodes: NODES,
@@ -257,7 +257,7 @@ describe('the leader (PMMC, figure 7)', () => {
         ['c/leader', { type: 'canvass', round: 1 }],
       ]);
       const effects = agree('c');
-      expect(role.state).to.equal('scouting');
+      expect(role.is('scouting')).to.equal(true);
       expect(scoutOf(effects)?.ballot).to.deep.equal(ballot(4, 'a'));
     });
 
@@ -271,9 +271,9 @@ describe('the leader (PMMC, figure 7)', () => {
       agree('b', 0);
       agree('c');
       agree('c');
-      expect(role.state).to.equal('preVote');
+      expect(role.is('preVote')).to.equal(true);
       agree('b');
-      expect(role.state).to.equal('scouting');
+      expect(role.is('scouting')).to.equal(true);
     });
 
     it('never raises its ballot while it is partitioned', () => {
@@ -303,7 +303,7 @@ describe('the leader (PMMC, figure 7)', () => {
     it('passes the pre-vote by itself in a single-node cluster', () => {
       const { role } = leading({ nodes: ['a'], promised: ballot(3, 'a') });
       role.pass(electionSpreadMs / 2);
-      expect(role.state).to.equal('scouting');
+      expect(role.is('scouting')).to.equal(true);
     });
   });
 
@@ -403,7 +403,7 @@ describe('the leader (PMMC, figure 7)', () => {
     it('ignores the adoption of one of its older ballots', () => {
       const { role, adopted } = leading({ isFirstLeader: true });
       adopted(ballot(0, 'a'));
-      expect(role.state).to.equal('scouting');
+      expect(role.is('scouting')).to.equal(true);
     });
   });
 
@@ -447,14 +447,16 @@ describe('the leader (PMMC, figure 7)', () => {
 
     it('rejects commands beyond `pendingBytesMax`', () => {
       const { propose } = active({ settings: settings({ windowSlots: 0, pendingBytesMax: 1 }) });
-      expect(receivers(propose(1), 'refused')).to.deep.equal([]);
-      expect(receivers(propose(2), 'refused'), 'the reserve').to.deep.equal([]);
-      expect(receivers(propose(3), 'refused')).to.deep.equal([CLIENT]);
+      expect(receivers(propose(1), 'proposalRefused')).to.deep.equal([]);
+      expect(receivers(propose(2), 'proposalRefused'), 'the reserve').to.deep.equal([]);
+      expect(receivers(propose(3), 'proposalRefused')).to.deep.equal(['a/replica']);
     });
 
     it('rejects commands while it is not the active leader', () => {
       for (const driver of [leading(), preVote(), leading({ isFirstLeader: true })]) {
-        expect(sent(driver.propose(1))).to.deep.equal([[CLIENT, { type: 'refused' }]]);
+        expect(sent(driver.propose(1))).to.deep.equal([
+          ['a/replica', { type: 'proposalRefused', client: CLIENT, chunk: new Uint8Array([1]) }],
+        ]);
       }
     });
   });
@@ -583,7 +585,7 @@ describe('the leader (PMMC, figure 7)', () => {
       const { role, object, propose } = active();
       propose(1);
       const effects = object('c', ballot(6, 'c'));
-      expect(role.state).to.equal('scouting');
+      expect(role.is('scouting')).to.equal(true);
       expect(stopped(effects, 'commander')).to.deep.equal(['1.a.1']);
       expect(scoutOf(effects)?.ballot).to.deep.equal(ballot(7, 'a'));
     });
@@ -599,7 +601,7 @@ describe('the leader (PMMC, figure 7)', () => {
         waits.push(waitMs!);
         role.pass(waitMs!);
         agree('b', attempt);
-        expect(role.state).to.equal('scouting');
+        expect(role.is('scouting')).to.equal(true);
         preempted(ballot(attempt * 10, 'b'));
       }
       const unit = electionSpreadMs / 2;
@@ -617,12 +619,15 @@ describe('the leader (PMMC, figure 7)', () => {
       expect(role.state).to.deep.equal({ preempted: 'suspecting' });
     });
 
-    it('doubles the timeout of the next scout after a scout times out', () => {
-      const { role, agree } = leading({ isFirstLeader: true });
+    it('keeps its scout for as long as pages of pvalues arrive', () => {
+      const { role, receive } = leading({ isFirstLeader: true });
+      for (let page = 0; page < 10; page++) {
+        role.pass(retryMs * 4);
+        receive({ type: 'scouted' }, 'a/scout/1.a');
+      }
+      expect(role.is('scouting')).to.equal(true);
       role.pass(retryMs * 5);
-      role.pass(role.timersMs[0]!);
-      agree('b');
-      expect([role.state, role.timersMs]).to.deep.equal(['scouting', [retryMs * 10]]);
+      expect(role.is('scouting')).to.equal(false);
     });
 
     it('resets the back-off when it becomes the leader', () => {

@@ -291,8 +291,10 @@ for (const protocol of ['raft', 'paxos'] as const)
         }
         await deployments.wait(SAVE_MS);
         expect(await deployments.deferred()).to.deep.equal([undefined, undefined, undefined]);
-        expect(deployments.warnings.filter((warning) => !isAboutAbsence(warning))).to.deep.equal([]);
-        if (deployments.warnings.length > 0) seen.add('deferred');
+        // The logs keep almost nothing.
+        const warnings = deployments.warnings.filter((warning) => !warning.includes('cannot catch up'));
+        expect(warnings.filter((warning) => !isAboutAbsence(warning))).to.deep.equal([]);
+        if (warnings.length > 0) seen.add('deferred');
       }
       if (hasTypicalSeeds)
         expect([...seen]).to.include.members(['applied', UNKNOWN, FORGOTTEN, 'deferred', 'read']);

@@ -1,4 +1,4 @@
-import type { Address, Received } from '../../actors/core/address.ts';
+import type { Address, Message, Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
 
 /*
@@ -28,11 +28,22 @@ export function probe(requests: Requests, receiver: Address): Effect {
 }
 
 /** Replies after the flush, so that the reply cannot overtake the response to an earlier request. */
-export function answerProbe({ from, request }: Received<Probe>): Effect {
+export function answerProbe({ event }: { readonly event: { readonly type: string } }): Effect {
+  const { from, request } = event as Received<Probe>;
   return send<ProbeReply>(from, { type: 'probeReply', request });
 }
 
 /** Returns whether the probe was sent after the latest request. If that request is unanswered, it is lost. */
 export function followsLatestRequest(requests: Requests, { from, request }: Received<ProbeReply>): boolean {
   return request === (requests.get(from) ?? 0);
+}
+
+/** Returns a message that may be on its way already if it is small, and otherwise a probe. */
+export function repeatOrProbe(
+  requests: Requests,
+  receiver: Address,
+  message: Message,
+  bytes: number,
+): Effect {
+  return bytes <= REPEATED_BYTES_MAX ? send(receiver, message) : probe(requests, receiver);
 }

@@ -1,0 +1,173 @@
+import type { Stamp } from './address.ts';
+import type { Clock } from './world.ts';
+
+/** A node stamps a frame to each peer at most this often, unless the previous frame was large. */
+const STAMP_INTERVAL_MS = 50;
+/** A frame of this size may occupy a slow link noticeably. The stamp of the next frame shows for how long. */
+export const BULKY_BYTES_MIN = 4 * 1024;
+/** An older stamp is not echoed, because the drift between two clocks would distort the round trip. */
+const HELD_MS_MAX = 10_000;
+/** For this long after a stamp, one with an earlier time is a late copy. Afterwards, the peer may have a new clock. */
+const ORDERED_MS = 5000;
+/** An estimate falls by about two thirds of its excess in this time, provided that samples arrive. */
+const FALLING_MS = 400;
+/** A peer is absent once it has been silent for this much longer than its response time explains. */
+const ABSENT_MS = 1000;
+
+/** An estimate of a duration. It rises to a longer sample immediately, and falls gradually with shorter ones. */
+class Estimate {
+  ms = 0;
+  #notedMs = Number.NEGATIVE_INFINITY;
+
+  note(sampleMs: number, nowMs: number): void {
+    const weight = Math.min(1 / 2, (nowMs - this.#notedMs) / FALLING_MS);
+    this.ms = Math.max(sampleMs, this.ms + weight * (sampleMs - this.ms));
+    this.#notedMs = nowMs;
+  }
+}
+
+class Peer {
+  readonly roundTrip = new Estimate();
+  /** The flush time that the peer has last reported. */
+  flushMs = 0;
+  /** The time in the peer's last stamp, and when that stamp arrived. */
+  sentMs = Number.NEGATIVE_INFINITY;
+  heardMs = Number.NEGATIVE_INFINITY;
+  stampedMs = Number.NEGATIVE_INFINITY;
+  /** The time in the last stamp that the peer has echoed. */
+  echoedMs = Number.NEGATIVE_INFINITY;
+
+  get responseMs(): number {
+    return this.roundTrip.ms + this.flushMs;
+  }
+}
+
+/** The times that a node has measured, in milliseconds. */
+export interface MeasuredTimes {
+  /** The time until a write to the node's journal is on disk. */
+  readonly flushMs: number;
+  /** The round trip to each other node with which this node exchanges messages, including the time in queues. */
+  readonly roundTripMs: Readonly<Record<string, number>>;
+}
+
+/**
+ * Measures a node's flushes and its round trips to other nodes.
+ *
+ * The measurement needs no messages of its own. Some frames carry a {@link Stamp}, which echoes the receiver's last stamp
+ * and says how long the sender has held it. So the clocks of two nodes are never compared.
+ */
+export class ResponseTimes {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #startMs: number;
+  readonly #peers = new Map<string, Peer>();
+  readonly #flush = new Estimate();
+  /** The start times of the journal's transactions that are not on disk yet, oldest first. */
+  readonly #flushing: number[] = [];
+
+  constructor(clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
+    this.#startMs = clock.now();
+  }
+
+  /** The flush time of this node. It keeps rising while the disk is stalled. */
+  get flushMs(): number {
+    return Math.max(this.#flush.ms, this.flushingMs);
+  }
+
+  /** How long the oldest unfinished flush has taken so far, or 0. */
+  get flushingMs(): number {
+    const [startMs] = this.#flushing;
+    return startMs === undefined ? 0 : this.#clock.now() - startMs;
+  }
+
+  /** The nodes with which this node has exchanged frames, unless their connections have closed since. */
+  get peers(): Iterable<string> {
+    return this.#peers.keys();
+  }
+
+  get measured(): MeasuredTimes {
+    const heard = [...this.#peers].filter(([, peer]) => peer.roundTrip.ms > 0);
+    return {
+      flushMs: rounded(this.flushMs),
+      roundTripMs: Object.fromEntries(heard.map(([name, peer]) => [name, rounded(peer.roundTrip.ms)])),
+    };
+  }
+
+  beginFlush(): void {
+    this.#flushing.push(this.#clock.now());
+  }
+
+  /** Ends the oldest flush, and returns its duration. */
+  endFlush(): number {
+    const nowMs = this.#clock.now();
+    const durationMs = nowMs - this.#flushing.shift()!;
+    this.#flush.note(durationMs, nowMs);
+    return durationMs;
+  }
+
+  /** Returns the stamp for the next frame to a peer, if one is due. */
+  stampFor(name: string): Stamp | undefined {
+    const peer = this.#peerOf(name);
+    const nowMs = this.#clock.now();
+    if (nowMs - peer.stampedMs < STAMP_INTERVAL_MS) return undefined;
+    peer.stampedMs = nowMs;
+    const heldMs = nowMs - peer.heardMs;
+    return heldMs > HELD_MS_MAX ? [nowMs, this.flushMs] : [nowMs, this.flushMs, peer.sentMs, heldMs];
+  }
+
+  noteSent(name: string, bytes: number): void {
+    if (bytes >= BULKY_BYTES_MIN) this.#peerOf(name).stampedMs = Number.NEGATIVE_INFINITY;
+  }
+
+  noteStamp(name: string, [sentMs, flushMs, echoMs, heldMs = 0]: Stamp): void {
+    const peer = this.#peerOf(name);
+    const nowMs = this.#clock.now();
+    if (sentMs < peer.sentMs && nowMs - peer.heardMs < ORDERED_MS) return;
+    peer.sentMs = sentMs;
+    peer.heardMs = nowMs;
+    peer.flushMs = flushMs;
+    // The peer may echo a stamp of this node's previous incarnation.
+    if (echoMs === undefined || echoMs < this.#startMs || echoMs > nowMs) return;
+    peer.echoedMs = echoMs;
+    peer.roundTrip.note(Math.max(0, nowMs - echoMs - heldMs), nowMs);
+  }
+
+  /** Discards what is known about a peer whose connection has closed. */
+  forget(name: string): void {
+    this.#peers.delete(name);
+  }
+
+  /** Returns the time that a peer needs to respond to a message after a flush, or 0 if that is unknown. */
+  responseMsOf(name: string): number {
+    return this.#peers.get(name)?.responseMs ?? 0;
+  }
+
+  /** Returns whether a frame that was sent to a peer after `sinceMs` has arrived, and a later frame has come back. */
+  hasEchoed(name: string, sinceMs: number): boolean {
+    return (this.#peers.get(name)?.echoedMs ?? Number.NEGATIVE_INFINITY) > sinceMs;
+  }
+
+  /** Returns the time since a peer's last stamp. */
+  silentMsOf(name: string): number {
+    return this.#clock.now() - (this.#peers.get(name)?.heardMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** Returns the time in which `count` of these peers respond, or else all those that are not absent. */
+  responseMsOfFastest(count: number, names: readonly string[]): number {
+    const peers = names.flatMap((name) => this.#peers.get(name) ?? []);
+    const lastHeardMs = Math.max(...peers.map(({ heardMs }) => heardMs));
+    const times = peers
+      .filter(({ heardMs, responseMs }) => lastHeardMs - heardMs <= ABSENT_MS + 2 * responseMs)
+      .map(({ responseMs }) => responseMs)
+      .sort((a, b) => a - b);
+    return times.slice(0, count).at(-1) ?? 0;
+  }
+
+  #peerOf(name: string): Peer {
+    return this.#peers.getOrInsertComputed(name, () => new Peer());
+  }
+}
+
+function rounded(ms: number): number {
+  return Math.round(ms * 10) / 10;
+}

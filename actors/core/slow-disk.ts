@@ -1,0 +1,73 @@
+import type { ResponseTimes } from './response-times.ts';
+import type { Clock } from './world.ts';
+
+/** A shorter flush is never slow, because a change of the leader would cost more than it saves. */
+const SLOW_MS_MIN = 25;
+/** A flush is slow if it takes this many times as long as a round trip to a majority and their flushes. */
+const SLOW_FACTOR = 4;
+/** How long a disk must be slow without interruption. The time doubles whenever that has led to a handover. */
+const PATIENCE_MS = { min: 1000, max: 64_000 };
+/** A peer that has been silent for longer may be waiting for its own disk. */
+const SILENT_MS_MAX = 250;
+
+const NOBODY: readonly string[] = [];
+
+/** Detects that a node's disk is much slower than those of a majority, so that the node should not be the leader. */
+export class SlowDisk {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #times: ResponseTimes;
+  readonly #voters: () => readonly string[];
+  /** The time spent in consecutive slow flushes, up to `#countedMs`. */
+  #slowMs = 0;
+  #countedMs = Number.NEGATIVE_INFINITY;
+  #lastFlushMs = 0;
+  #patienceMs = PATIENCE_MS.min;
+
+  /** @param voters Returns the nodes that count towards a majority, including this one. */
+  constructor(clock: Pick<Clock, 'now'>, times: ResponseTimes, voters: () => readonly string[]) {
+    this.#clock = clock;
+    this.#times = times;
+    this.#voters = voters;
+  }
+
+  /** The much faster peers, if they are a majority and the disk has been slow for long enough. Otherwise empty. */
+  get successors(): readonly string[] {
+    const { flushingMs } = this.#times;
+    if (this.#slowMs + this.#uncountedMs(flushingMs) < this.#patienceMs) return NOBODY;
+    return this.#majorityFasterThan(Math.max(flushingMs, this.#lastFlushMs));
+  }
+
+  noteFlush(durationMs: number): void {
+    this.#lastFlushMs = durationMs;
+    if (this.#majorityFasterThan(durationMs).length === 0) {
+      this.#slowMs = 0;
+      this.#patienceMs = PATIENCE_MS.min;
+      return;
+    }
+    this.#slowMs += this.#uncountedMs(durationMs);
+    this.#countedMs = this.#clock.now();
+  }
+
+  /** Delays the next handover. The successors may be unable to elect one of themselves, and elect this node again. */
+  noteHandOver(): void {
+    this.#slowMs = 0;
+    this.#countedMs = this.#clock.now();
+    this.#patienceMs = Math.min(2 * this.#patienceMs, PATIENCE_MS.max);
+  }
+
+  /** Flushes overlap, so only the part after the previous slow flush counts. */
+  #uncountedMs(durationMs: number): number {
+    return durationMs < SLOW_MS_MIN ? 0 : Math.min(durationMs, this.#clock.now() - this.#countedMs);
+  }
+
+  #majorityFasterThan(flushMs: number): readonly string[] {
+    if (flushMs < SLOW_MS_MIN) return NOBODY;
+    const times = this.#times;
+    const voters = this.#voters();
+    const faster = voters.filter((voter) => {
+      const overdueMs = Math.max(0, times.silentMsOf(voter) - SILENT_MS_MAX);
+      return SLOW_FACTOR * (times.responseMsOf(voter) + overdueMs) < flushMs;
+    });
+    return 2 * faster.length > voters.length ? faster : NOBODY;
+  }
+}
