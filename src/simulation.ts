@@ -134,6 +134,7 @@ export type {
   Predicates,
   ProtocolDefinition,
   RoleActor,
+  SlowWorldLimits,
   WorkloadClient,
 } from './tools/simulation/user-protocol/definition.ts';
 export { BadProtocolError } from './tools/simulation/user-protocol/mistakes.ts';

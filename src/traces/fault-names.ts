@@ -27,7 +27,8 @@ export type FaultName =
   | 'long-pause'
   | 'disconnect'
   | 'repeated-amnesia'
-  | 'restore';
+  | 'restore'
+  | 'slow-world';
 
 /** The strength of each fault. An omitted fault is never injected. */
 export type Strengths = Readonly<Partial<Record<FaultName, number>>>;

@@ -41,7 +41,8 @@ function heldBy(node: LiveActors) {
 export const eventual: SimulatedProtocol = {
   ...BUILT_IN,
   name: 'eventual',
-  faults: FAULT_NAMES,
+  // No request of this store waits for another server.
+  faults: FAULT_NAMES.filter((name) => name !== 'slow-world'),
   // The exercise waits for tombstones, and for a transfer over slow links.
   recoveryMsMax: 3 * RECOVERY_MS_MAX,
   // A server that has lost its files can start only if a majority still have theirs.

@@ -1,11 +1,10 @@
-import { nodeOf } from '../../../actors/core/address.ts';
 import { pause, type Random } from '../../../actors/core/world.ts';
-import { pack, unpackFrame } from '../../../actors/encoding/codec.ts';
 import type { ReplicaContext } from '../../../machines/replication/replica-context.ts';
 import type { KeyValueStore } from '../../applications/key-value-store/client.ts';
 import { LONG_TIMEOUT_MS, until } from '../../tools/simulation/experiment-defaults.ts';
 import { drawMagnitude, pick } from '../../tools/simulation/pick.ts';
 import { Violation } from '../../tools/simulation/violation.ts';
+import { COPIES_MAX, MARK, MarkedValues } from '../shared/marked-values.ts';
 import type { LogRoles } from './log-protocol.ts';
 import { bytesOn, StoreLimit } from './store-limit.ts';
 import type { WatchedCluster } from './watched-cluster.ts';
@@ -36,10 +35,6 @@ const STORE_LIMIT = { share: 0.4, min: 1.2, max: 2.2 };
 /** The times for which a node that has started cannot be reached, each equally likely. */
 const CONNECT_MS: readonly number[] = [0, 0, 25, 100, 125, 150, 200];
 const REPAIR_MS_MAX = 6000;
-/** How often one link may carry a value, on average, in each transfer. */
-const COPIES_MAX = 1.3;
-/** Begins each value that the node lacks, so that its copies can be counted in any kind of message. */
-const MARK = '<bulk value>';
 /** The nodes need this long to report to each other what they have stored, and to discard those parts of their logs. */
 const COLLECT_MS = 100;
 const LIMIT = { timeoutMs: LONG_TIMEOUT_MS };
@@ -52,8 +47,6 @@ export class HardRepair {
   readonly #options: HardRepairOptions;
   readonly #others: readonly string[];
   readonly #keys: readonly string[];
-  /** The number of marked values that each other node has sent to the node. */
-  readonly #sent = new Map<string, number>();
   #starts = 0;
 
   constructor(options: HardRepairOptions) {
@@ -78,14 +71,13 @@ export class HardRepair {
     const conditions = `${bytes} bytes of data, links of ${bytesPerMs} bytes per ms${limit ? ` and a store of ${limit.bytesMax} bytes` : ''}`;
     for (const other of this.#others) host.throttle(other, node, bytesPerMs);
     simulated.limitStore(node, limit);
-    const stopWatching = host.watchFrames((frame, from) => this.#noteFrame(frame, from));
+    using values = new MarkedValues(host);
     const snapshots = this.#snapshots;
-    if (!(await this.#repair(limit)))
+    if (!(await this.#repair(limit, values)))
       throw new Violation(NAME, `${node} still lags after ${this.#starts} starts, with ${conditions}`);
     // A rejoining node may need a later snapshot too, if the logs keep too little.
-    this.#checkCopies(this.#starts + Math.max(0, this.#snapshots - snapshots - 1), conditions);
+    this.#checkCopies(values, this.#starts + Math.max(0, this.#snapshots - snapshots - 1), conditions);
 
-    stopWatching();
     simulated.limitStore(node, undefined);
     host.mendLinks();
     host.loseLate();
@@ -119,17 +111,18 @@ export class HardRepair {
   }
 
   /** Starts the node again after each crash, as its watchdog would. Returns whether it has caught up in time. */
-  async #repair(limit: StoreLimit | undefined): Promise<boolean> {
+  async #repair(limit: StoreLimit | undefined, values: MarkedValues): Promise<boolean> {
     const { simulated, roles, random, node } = this.#options;
     const { cluster, host } = simulated;
     const slot = this.#highestSlot;
     const deadlineMs = host.clock.now() + REPAIR_MS_MAX;
     const isLate = () => host.clock.now() > deadlineMs;
+    const arrived = () => values.arrived.reduce((sum, { to, marks }) => sum + (to === node ? marks : 0), 0);
     const isRepaired = () =>
       this.#replicaOf(node).state.durable >= slot && roles.hasVote(node) && limit?.isFull !== true;
     for (let crashes = pick(random, CRASHES); !isLate(); crashes--) {
-      const crashAt = this.#arrived + random.integer(1, this.#keys.length - 1);
-      const mustStop = () => limit?.isFull === true || (crashes > 0 && this.#arrived >= crashAt);
+      const crashAt = arrived() + random.integer(1, this.#keys.length - 1);
+      const mustStop = () => limit?.isFull === true || (crashes > 0 && arrived() >= crashAt);
       await this.#start();
       await until(host.clock, () => isRepaired() || mustStop() || isLate());
       if (isRepaired()) return true;
@@ -150,22 +143,11 @@ export class HardRepair {
     await Promise.all([cluster.restart(Number(node)), connected]);
   }
 
-  #noteFrame(frame: Uint8Array, from: string): void {
-    const marks = marksIn(frame);
-    if (marks > 0 && nodeOf(unpackFrame(frame)[0]!.to) === this.#options.node) this.#count(from, marks);
-  }
-
-  #count(from: string, marks: number): void {
-    this.#sent.set(from, (this.#sent.get(from) ?? 0) + marks);
-  }
-
-  #checkCopies(transfers: number, conditions: string): void {
-    const { simulated, node } = this.#options;
+  #checkCopies(values: MarkedValues, transfers: number, conditions: string): void {
+    const { node } = this.#options;
     // With a short `snapshotIdleMs`, the nodes are meant to abandon transfers.
     if (this.#replicaOf(node).settings.snapshotIdleMs < 2 * TRANSFER_MS.max) return;
-    for (const { from, to, message } of simulated.host.pendingMessages)
-      if (nodeOf(to) === node) this.#count(nodeOf(from), marksIn(pack(message)));
-    for (const [from, marks] of this.#sent) {
+    for (const { from, marks } of values.sent.filter(({ to }) => to === node)) {
       const copies = marks / this.#keys.length;
       if (copies <= COPIES_MAX * transfers) continue;
       throw new Violation(
@@ -181,10 +163,6 @@ export class HardRepair {
     return roles.snapshots.filter((installer) => installer === node).length;
   }
 
-  get #arrived(): number {
-    return [...this.#sent.values()].reduce((sum, marks) => sum + marks, 0);
-  }
-
   get #highestSlot(): number {
     return Math.max(...this.#others.map((node) => this.#replicaOf(node).state.applied));
   }
@@ -192,11 +170,4 @@ export class HardRepair {
   #replicaOf(node: string): ReplicaContext {
     return this.#options.roles.replicas.get(node)!;
   }
-}
-
-function marksIn({ buffer, byteOffset, byteLength }: Uint8Array): number {
-  const bytes = Buffer.from(buffer, byteOffset, byteLength);
-  let marks = 0;
-  for (let at = bytes.indexOf(MARK); at >= 0; at = bytes.indexOf(MARK, at + 1)) marks += 1;
-  return marks;
 }

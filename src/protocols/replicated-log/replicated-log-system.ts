@@ -14,8 +14,16 @@ import {
 } from '../../tools/simulation/experiment-defaults.ts';
 import type { Injector } from '../../tools/simulation/faults/fault.ts';
 import { pick } from '../../tools/simulation/pick.ts';
+import { slowWorldOf } from '../../tools/simulation/slow-world.ts';
 import { NOTHING_ACCEPTED } from '../../tools/simulation/swarm/undecided-runs.ts';
-import type { Majorities, SimulatedProtocol, System, SystemOptions } from '../../tools/simulation/system.ts';
+import type {
+  Majorities,
+  SimulatedProtocol,
+  SlowWorld,
+  SlowWorldGoals,
+  System,
+  SystemOptions,
+} from '../../tools/simulation/system.ts';
 import { nameWith, type UserApplications } from '../../tools/simulation/user-applications.ts';
 import { difference, Violation } from '../../tools/simulation/violation.ts';
 import { hasDamagedDisk } from '../../tools/simulation/watch/disk-watch.ts';
@@ -33,9 +41,10 @@ import { longWrites } from './long-writes.ts';
 import { miniatureLimits } from './miniature.ts';
 import { Restores } from './restores.ts';
 import { connectSlowly } from './slow-client.ts';
+import { LogGoals, shrunkenSettings } from './slow-world-goals.ts';
 import { drawValueLength } from './value-length.ts';
 import { WatchedCluster } from './watched-cluster.ts';
-import { Workload } from './workload.ts';
+import { Workload, type WorkloadOptions } from './workload.ts';
 
 /** Within this time after the last call, nodes have written everything to disk and released it. */
 const IDLE_MS = 1200;
@@ -56,6 +65,8 @@ const MINIATURE_SHARE = 0.6;
 const REPAIR_PART_SHARE = 0.01;
 /** The share of the runs with slow links that end with a slow client, which takes seconds of virtual time. */
 const SLOW_CLIENT_SHARE = 0.2;
+/** A client whose calls need only a small part of a slow link. */
+const CALM_CLIENT = { timeoutMs: LONG_TIMEOUT_MS, burstMax: 2, pauseMsMax: 400 };
 
 /** A cluster with a replicated log, together with the clients and the administrator of an experiment. */
 export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implements System {
@@ -89,7 +100,10 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     const neverWritten = random.next() < 0.05 && { writeBehindMs: NEVER_MS };
     const scale = derivedRandom(seed, 'scale');
     const isMiniature = faults.bandwidth !== undefined && scale.next() < MINIATURE_SHARE;
-    const limits = isMiniature && miniatureLimits(protocol.settings, scale);
+    const slowWorld = slowWorldOf(seed, faults);
+    const limits = slowWorld
+      ? shrunkenSettings(protocol.name, slowWorld)
+      : isMiniature && miniatureLimits(protocol.settings, scale);
     const drawn = { ...limits, ...drawSettings(protocol.settings, options), ...neverWritten, ...settings };
     const sizes = derivedRandom(seed, 'sizes');
     const watchers: Instrument[] = [(open, context) => this.#roles.instrument(open, context)];
@@ -202,6 +216,22 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     },
   };
 
+  goalsIn(world: SlowWorld): SlowWorldGoals {
+    return new LogGoals({
+      simulated: this.world,
+      roles: this.#roles,
+      world,
+      random: derivedRandom(this.options.seed, 'goals'),
+      suffice: this.majorities.suffice,
+      calmClients: async () => {
+        for (const loop of [...this.#workloads, ...this.#callers]) loop.stop();
+        this.#administrator?.stop();
+        await this.#administration;
+        this.#run(await this.#connect(CALM_CLIENT));
+      },
+    });
+  }
+
   async #serveNewClient(): Promise<void> {
     await using client = await this.world.cluster.client();
     const store = openKeyValueStore(client);
@@ -268,11 +298,11 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     if (!this.#isFinishing) this.#run(workload);
   }
 
-  async #connect(): Promise<Workload> {
+  async #connect(behavior: Partial<WorkloadOptions> = {}): Promise<Workload> {
     const random = this.#random;
     const isDistant = random.next() < 0.5;
     const limit = { timeoutMs: LONG_TIMEOUT_MS };
-    const client = await (isDistant ? this.world.distantClient() : this.world.cluster.client(limit));
+    const client = await (isDistant ? this.world.distantClient(limit) : this.world.cluster.client(limit));
     const workload = new Workload({
       client,
       random: derivedRandom(this.options.seed, 'workload', client.name),
@@ -284,6 +314,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
       timeoutMs: random.next() < 0.2 ? random.integer(50, 500) : LONG_TIMEOUT_MS,
       burstMax: random.integer(1, 6),
       pauseMsMax: random.integer(1, 60),
+      ...behavior,
     });
     this.#clients.push(client);
     this.#workloads.push(workload);
@@ -391,9 +422,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
     // The check begins when the stores are written, because the node would otherwise need a snapshot and a log.
     if (this.#isWrittenLate || !this.majorities.suffice(nodes.filter((other) => other !== node))) return;
     const isVolatile = this.options.faults.volatile !== undefined;
-    // The host counts a repaired node as one without files until it restarts.
-    const mayBeWiped = this.mayLoseFiles(node) && nodes.every((other) => host.memoryOf(other) !== 'lost');
-    const isWiped = isVolatile || (mayBeWiped && random.next() < 0.5);
+    const isWiped = isVolatile || (this.mayLoseFiles(node) && random.next() < 0.5);
     const store = openKeyValueStore(this.#reader!);
     this.#repaired = node;
     const repair = { simulated: this.world, roles: this.#roles, store, random, node, isWiped, isVolatile };

@@ -36,6 +36,8 @@ interface Written {
   submitted: number;
   /** The results of the acknowledged entries, by number, in the order of their arrival. */
   readonly results: Map<number, unknown>;
+  /** The entries whose calls ended without a result. */
+  readonly givenUp: Set<number>;
 }
 
 /** How much of a workload's calls had been acknowledged at some moment. */
@@ -56,8 +58,8 @@ export class Workload extends ClientLoop {
   readonly #options: WorkloadOptions;
   readonly #author: string;
   readonly #store: KeyValueStore;
-  readonly #entries: Written = { submitted: 0, results: new Map() };
-  readonly #messages: Written = { submitted: 0, results: new Map() };
+  readonly #entries: Written = { submitted: 0, results: new Map(), givenUp: new Set() };
+  readonly #messages: Written = { submitted: 0, results: new Map(), givenUp: new Set() };
   #hasOutlivedRestore = false;
   /** The number of recorded calls when the client last had nothing in flight. */
   #settledCalls = 0;
@@ -108,11 +110,12 @@ export class Workload extends ClientLoop {
     keepFirst(this.#messages.results, progress.messages);
   }
 
-  #authorOf({ submitted, results }: Written): Author {
+  #authorOf({ submitted, results, givenUp }: Written): Author {
     return {
       name: this.#author,
       asked: submitted,
       acknowledged: new Set(results.keys()),
+      givenUp,
       mayHaveGaps: this.#hasOutlivedRestore,
     };
   }
@@ -147,7 +150,8 @@ export class Workload extends ClientLoop {
     written.submitted += 1;
     const number = written.submitted;
     const result = await this.#resultOrUnknown(execute(number));
-    if (result !== UNKNOWN) written.results.set(number, result);
+    if (result === UNKNOWN) written.givenUp.add(number);
+    else written.results.set(number, result);
   }
 
   async #callRegister(key: string, roll: number): Promise<void> {

@@ -76,8 +76,10 @@ export abstract class WatchedWorld implements AsyncDisposable {
             from,
           );
           for (const envelope of envelopes) {
-            const gateway = this.#distant.get(envelope.to);
-            if (gateway?.isUp(from)) gateway.receive([envelope], from);
+            // All clients share their links, so a transfer delays each of them.
+            const isForAll = envelope.message.type === 'synod.receiving';
+            for (const gateway of isForAll ? this.#distant.values() : [this.#distant.get(envelope.to)])
+              if (gateway?.isUp(from)) gateway.receive([envelope], from);
           }
         },
       });

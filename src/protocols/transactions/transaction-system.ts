@@ -5,7 +5,13 @@ import { TWO_PHASE_COMMIT_DEFAULTS } from '../../../machines/two-phase-commit/se
 import type { TransactionClient } from '../../client/transactions/transaction-client.ts';
 import { drawSettings } from '../../tools/simulation/draw-settings.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, until } from '../../tools/simulation/experiment-defaults.ts';
-import type { Majorities, System, SystemOptions } from '../../tools/simulation/system.ts';
+import type {
+  Majorities,
+  SlowWorld,
+  SlowWorldGoals,
+  System,
+  SystemOptions,
+} from '../../tools/simulation/system.ts';
 import { difference, Violation } from '../../tools/simulation/violation.ts';
 import { ClusterSystem } from '../shared/watched-world.ts';
 import { ClientRecords } from './client-records.ts';
@@ -15,6 +21,7 @@ import { addOverSlowLinks } from './invariants/joining-nodes-complete.ts';
 import { Operator } from './operator.ts';
 import { drawKeys, type Keys } from './recorded-transaction.ts';
 import { Restores } from './restores.ts';
+import { CommitGoals } from './slow-world-goals.ts';
 import type { TransactionProtocol, TransactionRoles } from './transaction-protocol.ts';
 import { type Ending, TransactionWorkload } from './transaction-workload.ts';
 import { WatchedTransactions } from './watched-transactions.ts';
@@ -116,6 +123,21 @@ export class TransactionSystem extends ClusterSystem<WatchedTransactions> implem
       ...commitInjections(this.world, faults),
       restore: this.#restores?.injections(faults.restore ?? 0) ?? [],
     };
+  }
+
+  goalsIn(world: SlowWorld): SlowWorldGoals {
+    return new CommitGoals({
+      simulated: this.world,
+      roles: this.#roles,
+      world,
+      suffice: (nodes) => this.majorities?.suffice(nodes) ?? false,
+      replaceClients: async () => {
+        // Spoiled votes could abort every write, and the other clients could fill the links.
+        this.#operator?.stop();
+        for (const workload of this.#workloads) workload.stop();
+        return this.#workloadOf(await this.world.cluster.client(), PATIENT);
+      },
+    });
   }
 
   /**

@@ -125,11 +125,12 @@ export class TransactionWorkload extends ClientLoop {
   }
 
   /** Writes a register without reading it, so that no other transaction can make the write abort. */
-  async writeRegister(key: string): Promise<Ending> {
+  async writeRegister(key: string, padding = ''): Promise<Ending> {
     const { client, records, timeoutMs } = this.#options;
     const name = this.#nextName();
-    const end = records.transactions.invoke({ process: name, f: 'txn', value: [['w', key, name]] });
-    const ending = await this.#recordOutcome(client.put(key, name, { timeoutMs }), [[key, name]]);
+    const value = name + padding;
+    const end = records.transactions.invoke({ process: name, f: 'txn', value: [['w', key, value]] });
+    const ending = await this.#recordOutcome(client.put(key, value, { timeoutMs }), [[key, value]]);
     end(ending);
     return ending;
   }

@@ -94,10 +94,8 @@ export class WatchedTransactions extends WatchedWorld {
     super();
     const { protocol, nodes, settings, instruments, isCopied = false, ...world } = options;
     const reference = transactionProgram(protocol.coordinator, nodes, settings);
-    const program = instrumentedProgram(reference, [
-      ...instruments,
-      forTwoPhaseCommit((open) => this.#instrument(open)),
-    ]);
+    const watchers = [...instruments, forTwoPhaseCommit((open) => this.#instrument(open))];
+    const program = instrumentedProgram(reference, watchers, { isComplete: true });
     this.#program = program;
     this.host = new SimulatedHost({
       ...world,

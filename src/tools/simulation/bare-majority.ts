@@ -39,7 +39,10 @@ export async function checkEveryNodeCounts(
 }
 
 /** Leaves out as many nodes as possible, beginning with the first. Returns all nodes if none can be left out. */
-function bareMajorityOf(majorities: Majorities, nodes: readonly string[]): readonly string[] {
+export function bareMajorityOf(
+  majorities: Pick<Majorities, 'suffice'>,
+  nodes: readonly string[],
+): readonly string[] {
   let majority = nodes;
   for (const node of nodes) {
     const others = majority.filter((other) => other !== node);

@@ -21,6 +21,8 @@ const TIMEOUT = /(Timeout|Idle)Ms$/;
 /** A periodic message with a shorter interval would dominate the cost of a run. */
 const INTERVAL_MS_MIN = 5;
 const INTERVAL = /^(heartbeat|progress|collect|syncRetry)Ms$/;
+/** A slow world lasts many times longer than other runs, so it has fewer periodic messages. */
+const SLOW_WORLD_INTERVAL_FACTOR = 2.5;
 /** The same holds for a message that every node sends to all others. */
 const BROADCAST_MS_MIN = 30;
 const BROADCAST = /^(hello|gossip|linkStateRefresh)Ms$/;
@@ -31,16 +33,19 @@ const TRIES_MAX = 20;
 /** Returns the given settings, and random values for some of the others. */
 export function drawSettings(
   rule: Rule,
-  options: Pick<SystemOptions, 'seed' | 'settings' | 'pauseMsMax'>,
+  options: Pick<SystemOptions, 'seed' | 'settings' | 'pauseMsMax'> & Partial<Pick<SystemOptions, 'faults'>>,
 ): Settings {
   const { seed, settings: given, pauseMsMax } = options;
   const { fields = {}, relations } = rule;
   const random = derivedRandom(seed, 'settings');
-  const shares = { durations: pick(random, SHARES), others: pick(random, SHARES) };
   // A short run checks no progress, and ends after a number of turns, so it can afford any duration.
   const needsProgress = pauseMsMax === undefined;
+  // A slow world checks that the default timeouts need no tuning.
+  const isSlow = needsProgress && options.faults?.['slow-world'] !== undefined;
+  const possible = isSlow ? [0] : SHARES;
+  const shares = { durations: pick(random, possible), others: pick(random, possible) };
   for (let tries = 0; tries < TRIES_MAX; tries++) {
-    const drawn: Settings = {};
+    const drawn: Settings = isSlow ? longerIntervals(relations?.defaults ?? {}) : {};
     for (const [name, { values, range }] of Object.entries(fields)) {
       const own = derivedRandom(seed, 'setting', name, tries);
       if (values !== undefined) drawn[name] = pick(own, values);
@@ -51,6 +56,11 @@ export function drawSettings(
     if (keepsOrders(relations, drawn, given)) return { ...drawn, ...given };
   }
   return given;
+}
+
+function longerIntervals(defaults: Settings): Settings {
+  const intervals = Object.entries(defaults).filter(([name]) => INTERVAL.test(name));
+  return Object.fromEntries(intervals.map(([name, ms]) => [name, SLOW_WORLD_INTERVAL_FACTOR * Number(ms)]));
 }
 
 function floorOf(name: string): number {

@@ -4,8 +4,17 @@ import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from './faults/in
 
 /** Maps a fault to the other faults that it disables. */
 const EXCLUDES: Readonly<Partial<Record<FaultName, readonly FaultName[]>>> = {
-  volatile: ['amnesia', 'repeated-amnesia', 'torn', 'rot', 'half-flush', 'slow-disk', 'restore'],
-  members: ['restore'],
+  volatile: [
+    'amnesia',
+    'repeated-amnesia',
+    'torn',
+    'rot',
+    'half-flush',
+    'slow-disk',
+    'restore',
+    'slow-world',
+  ],
+  members: ['restore', 'slow-world'],
 };
 
 /**

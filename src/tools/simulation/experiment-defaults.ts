@@ -22,6 +22,7 @@ export const CONSENSUS_FAULTS: readonly FaultName[] = [
   'disconnect',
   'repeated-amnesia',
   'restore',
+  'slow-world',
 ];
 
 /** The faults from which the other protocols choose. */

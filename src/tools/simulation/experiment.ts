@@ -24,6 +24,7 @@ import { drawMagnitude, pick } from './pick.ts';
 import { describeActors } from './report.ts';
 import { MARGIN_MS, Rounds } from './rounds.ts';
 import { Runner } from './runner.ts';
+import { checkSlowWorld, slowWorldOf } from './slow-world.ts';
 import { isProtocol, type SimulatedProtocol, type System } from './system.ts';
 import { Violation } from './violation.ts';
 import type { Instrument } from './watch/instrumented-program.ts';
@@ -352,16 +353,15 @@ async function runShort(
 }
 
 /** Runs the phases of a started experiment. Returns how long the system took to recover, in ms. */
-async function runPhases({ options, system, runner, injector, faults, calmMsMax }: Phases): Promise<number> {
+async function runPhases(phases: Phases): Promise<number> {
+  const { options, system, runner, injector, faults, calmMsMax } = phases;
   const { protocol, faultPhaseMs = FAULT_PHASE_MS } = options;
   const { clock } = system.host;
   const { majorities } = system;
   const inTime: InTime = (promise, goal) => within(runner, promise, protocol.recoveryMsMax, goal);
   await injector.run(faultPhaseMsWith(faultPhaseMs, faults), calmMsMax);
   await injector.stop();
-  // A change of members that begins meanwhile may need other nodes.
-  if (majorities !== undefined && faults.members === undefined)
-    await checkBareMajority(majorities, injector, inTime);
+  await checkUnhealed(phases);
   await injector.heal();
 
   const healedMs = clock.now();
@@ -397,6 +397,18 @@ async function runPhases({ options, system, runner, injector, faults, calmMsMax 
   await checkEventually(system, runner);
   await inTime(system.judge(), 'the history check to complete');
   return recoveryMs;
+}
+
+/** Requires progress before all faults have healed. */
+async function checkUnhealed({ options, system, runner, injector, faults }: Phases): Promise<void> {
+  // A change of members that begins meanwhile may need other nodes.
+  if (faults.members !== undefined) return;
+  const inTime = <Result>(promise: Promise<Result>, goal: string, extraMs = 0): Promise<Result> =>
+    within(runner, promise, options.protocol.recoveryMsMax + extraMs, goal);
+  const world = slowWorldOf(options.seed, faults);
+  const goals = world && system.goalsIn?.(world);
+  if (world !== undefined && goals !== undefined) await checkSlowWorld({ world, goals, injector, inTime });
+  else if (system.majorities !== undefined) await checkBareMajority(system.majorities, injector, inTime);
 }
 
 async function checkEventually(system: System, runner: Runner): Promise<void> {

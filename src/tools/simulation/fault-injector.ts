@@ -1,3 +1,4 @@
+import { CLIENTS } from '../../../actors/core/host.ts';
 import type { Random } from '../../../actors/core/world.ts';
 import { TURN_STEPS } from '../../../actors/core/world.ts';
 import type { Pace, SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
@@ -211,15 +212,35 @@ export class FaultInjector implements Injector {
     await this.#revive(() => names);
   }
 
+  /** Heals these nodes and their links to each other and to the clients. The other nodes keep their faults. */
+  async healAmong(names: readonly string[]): Promise<void> {
+    const { host } = this;
+    host.changeNetwork(CALM);
+    for (const from of [...this.nodes, CLIENTS]) {
+      for (const to of [...this.nodes, CLIENTS].filter((other) => other !== from)) {
+        const isHealthy = [from, to].every((end) => end === CLIENTS || names.includes(end));
+        const lossProbability = Math.min(1, this.#options.faults.loss ?? 0);
+        await host.changeLink(from, to, isHealthy ? { connected: true } : { lossProbability });
+      }
+    }
+    this.#calmNodes(names);
+    await this.#revive(() => names);
+  }
+
   #calm(): void {
     this.healNetwork();
+    this.#calmNodes(this.nodes);
+  }
+
+  #calmNodes(names: readonly string[]): void {
     this.host.loseLate();
+    const faulty = this.nodes.filter((name) => !names.includes(name));
     for (const name of this.host.running) {
       this.host.disarm(name);
-      this.host.pause(name, 0);
+      if (!faulty.includes(name)) this.host.pause(name, 0);
     }
     this.#options.markedForCrash.clear();
-    for (const name of this.nodes) this.host.changePace(name, CALM_PACE);
+    for (const name of names) this.host.changePace(name, CALM_PACE);
   }
 
   /** @param names Is called again after time has passed, because the members may change. */
@@ -265,8 +286,6 @@ export class FaultInjector implements Injector {
   async restart(name: string): Promise<void> {
     const { system, runner, crashStop } = this.#options;
     if (!this.nodes.includes(name) || crashStop !== undefined) return;
-    if (!this.host.running.includes(name) && this.host.memoryOf(name) === 'lost')
-      await this.#restartRecovered();
     const restarted = system.restart(name).catch((error: unknown) => {
       // The node may have been removed in the meantime.
       if (this.nodes.includes(name)) throw error;
@@ -372,21 +391,6 @@ export class FaultInjector implements Injector {
 
   #isFlushing(name: string): boolean {
     return this.nodes.includes(name) && this.host.isFlushing(name);
-  }
-
-  /**
-   * Restarts the nodes that have recovered from losing their files. The host allows only a minority of nodes
-   * to start without files, and counts a recovered node toward that minority until it restarts.
-   */
-  async #restartRecovered(): Promise<void> {
-    if (this.#isVolatile) return;
-    for (const name of this.host.running) {
-      if (!this.nodes.includes(name) || this.host.memoryOf(name) !== 'lost') continue;
-      // The recovered data may not be on disk yet.
-      for (let steps = 0; steps < FLUSH_STEPS_MAX && this.#isFlushing(name); steps++)
-        await this.#options.runner.step();
-      await this.#crashAndRestart(name);
-    }
   }
 
   async #crashAndRestart(name: string): Promise<void> {

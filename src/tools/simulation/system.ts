@@ -107,6 +107,29 @@ export interface Majorities {
   serve(nodes: readonly string[]): Promise<void>;
 }
 
+/** The lasting conditions of the fault `slow-world`. */
+export interface SlowWorld {
+  readonly roundTripMs: number;
+  readonly clientRoundTripMs: number;
+  /** The longest flush. */
+  readonly flushMs: number;
+  /** The bandwidth of each link in each direction. */
+  readonly bytesPerMs: number;
+  /** A size of values at which a few of them occupy a link for longer than a timeout. */
+  readonly valueBytes: number;
+}
+
+/** What an experiment waits for, as in `writes to complete`, and a function that resolves when it has happened. */
+export type Goal = readonly [description: string, pursue: () => Promise<unknown>];
+
+/** What a system must achieve in a slow world. The goals are pursued in order, and each has its own time limit. */
+export interface SlowWorldGoals extends Pick<Majorities, 'suffice'> {
+  /** Returns the goals for the time in which only these nodes are healthy. */
+  ofMajority(healthy: readonly string[]): readonly Goal[];
+  /** Returns the goals for the time after that, in which all nodes are healthy. */
+  ofAll(): readonly Goal[];
+}
+
 /**
  * The system under test: a cluster, its clients and its invariant checks, in their own simulated world. The
  * experiment runs the world while it awaits the system's promises. The system must never run the world
@@ -137,6 +160,8 @@ export interface System extends AsyncDisposable {
   disconnect?(node: string, ms: number, random: Random): void;
   /** Undefined if the system needs all its nodes. */
   readonly majorities?: Majorities | undefined;
+  /** Called after the faults, if they include `slow-world`. */
+  goalsIn?(world: SlowWorld): SlowWorldGoals;
   /** Additional, protocol-specific injections for each fault. */
   readonly injections?: Readonly<Partial<Record<FaultName, WeightedInjections>>>;
   /** Called after all nodes have been restarted, to heal anything else that the faults affected. */

@@ -11,6 +11,8 @@ export interface Author {
   readonly name: string;
   readonly asked: number;
   readonly acknowledged: ReadonlySet<number>;
+  /** The entries whose calls have timed out. The ledger may lack them. */
+  readonly givenUp?: ReadonlySet<number>;
   /** The result of each acknowledged entry, if that is its position in the ledger, counted from 1. */
   readonly positions?: ReadonlyMap<number, unknown>;
   /** Whether the client has outlived a restore, which may lose any entry that is not in `acknowledged`. */
@@ -18,16 +20,16 @@ export interface Author {
 }
 
 /**
- * Checks that a ledger contains each client's entries exactly once, in call order and without gaps, including
- * every acknowledged entry, and that each result belongs to its entry.
+ * Checks that a ledger contains each client's entries exactly once, in call order, including every acknowledged entry,
+ * and that each result belongs to its entry. Only an entry that was given up may be skipped.
  */
 export function checkExactlyOnceInOrder(entries: readonly LedgerEntry[], authors: readonly Author[]): void {
-  const withGaps = new Set(authors.flatMap(({ name, mayHaveGaps }) => (mayHaveGaps ? name : [])));
+  const byName = new Map(authors.map((author) => [author.name, author]));
   const last = new Map<string, number>();
   const positionOf = new Map<string, number>();
   for (const [index, [author, number]] of entries.entries()) {
     const before = last.get(author) ?? 0;
-    if (withGaps.has(author) ? number <= before : number !== before + 1)
+    if (!mayFollow(byName.get(author), before, number))
       throw new Violation(NAME, `${author}: entry ${number} was applied after entry ${before}`);
     last.set(author, number);
     positionOf.set(`${author} ${number}`, index + 1);
@@ -48,4 +50,11 @@ export function checkExactlyOnceInOrder(entries: readonly LedgerEntry[], authors
       );
     }
   }
+}
+
+function mayFollow(author: Author | undefined, before: number, number: number): boolean {
+  if (author?.mayHaveGaps) return number > before;
+  let next = before + 1;
+  while (next < number && author?.givenUp?.has(next)) next += 1;
+  return next === number;
 }

@@ -14,7 +14,7 @@ import {
   volatile,
 } from './disk-faults.ts';
 import type { Fault } from './fault.ts';
-import { bandwidth, clientCut, cut, disconnect, partition } from './link-faults.ts';
+import { bandwidth, clientCut, cut, disconnect, partition, slowWorld } from './link-faults.ts';
 import { clientLoss, delay, duplication, echo, late, loss, reordering } from './message-faults.ts';
 import { bomb, crash, drift, longPause, members, midTurn, pause, slowNode } from './node-faults.ts';
 
@@ -48,6 +48,7 @@ export const FAULTS = {
   disconnect,
   'repeated-amnesia': repeatedAmnesia,
   restore,
+  'slow-world': slowWorld,
 } as const satisfies Readonly<Record<FaultName, Fault>>;
 
 /** The names of all faults. */

@@ -50,6 +50,14 @@ export const bandwidth: Fault = {
   ],
 };
 
+/** The experiment applies this fault after the others; see slow-world.ts. */
+export const slowWorld: Fault = {
+  means: 'links and disks stay slow, only a majority heals, and the system must make progress under load',
+  unit: 'ms per round trip',
+  strengthMax: 1500,
+  probability: 0.08,
+};
+
 async function throttleNode(injector: Injector, bytesPerMsMin: number): Promise<void> {
   const { host, random } = injector;
   const name = injector.randomNode();

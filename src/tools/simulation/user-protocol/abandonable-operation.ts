@@ -1,5 +1,5 @@
 /**
- * One operation of a workload under `crashStop`, which may wait forever for a node that never returns. Once it is
+ * One operation of a workload under `crashStop` or `slowWorld`, which may wait for a node that does not return. Once it is
  * abandoned, its requests never settle. So its code stops, and its call stays open, which a history reads as `info`.
  */
 export class AbandonableOperation {

@@ -40,3 +40,8 @@ export function faultsOf({ faults, assumes }: ProtocolDefinition): readonly Faul
 export function tolerates(definition: ProtocolDefinition, names: readonly FaultName[]): boolean {
   return faultsOf(definition).some((name) => names.includes(name));
 }
+
+/** Returns whether the simulator may abandon an operation that waits for a node, which leaves its call open. */
+export function mayAbandon({ assumes, slowWorld }: ProtocolDefinition): boolean {
+  return Boolean(assumes?.crashStop) || slowWorld !== undefined;
+}

@@ -17,7 +17,7 @@ import { CONSISTENCY_MODEL } from '../../checks/models.ts';
 import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import type { SimulatedProtocol, SystemOptions } from '../system.ts';
 import { faultsOf, SUPPORTED_FAULTS } from './assumptions.ts';
-import type { Assumptions, NodeTable, ProtocolDefinition } from './definition.ts';
+import type { Assumptions, NodeTable, ProtocolDefinition, SlowWorldLimits } from './definition.ts';
 import { ProgramSystem } from './program-system.ts';
 import { INVARIANTS } from './properties.ts';
 
@@ -73,6 +73,7 @@ const DEFINITION = required(
     sizes: nonEmptyListOf('positive integers', whole(1).accepts),
     clients: whole(1),
     faults: listOf(`the faults ${SUPPORTED_FAULTS.join(', ')}`, oneOf(SUPPORTED_FAULTS).accepts),
+    slowWorld: optionsOf<SlowWorldLimits>({ healthyNodes: whole(1), bytesPerOperationMax: whole(1) }),
     recoveryMsMax: milliseconds(1),
     table: optionsOf<NodeTable>({ title: required(text), role: required(text), cells: required(callback) }),
   }),
@@ -106,10 +107,16 @@ export function defineProtocol(definition: ProtocolDefinition): DefinedProtocol 
       assumes.reliable,
       `names of nodes from '0' to '${nodes - 1}'`,
     );
+  if (definition.slowWorld !== undefined && assumes?.timelyMessages)
+    throw new BadOptionError(
+      'slowWorld',
+      definition.slowWorld,
+      'undefined, because the protocol assumes timelyMessages',
+    );
   const faults = faultsOf(definition);
   return {
     name,
-    faults,
+    faults: definition.slowWorld === undefined ? faults : [...faults, 'slow-world'],
     faultsAtStart: faults,
     hasShortRuns: true,
     crashStop: assumes?.crashStop,

@@ -97,10 +97,26 @@ export interface ProtocolDefinition extends ProgramOptions {
    * If you set `crashes` or `reorders` although the list has no such fault, the checker explores all its forms.
    */
   readonly faults?: readonly FaultName[];
+  /**
+   * Adds the fault `slow-world`, under which operations must complete while links and disks stay slow and only some nodes
+   * are healthy. Pass `{}` for the defaults.
+   */
+  readonly slowWorld?: SlowWorldLimits;
   /** Operations must complete within this much virtual time after the last fault. Defaults to 10,000 ms. */
   readonly recoveryMsMax?: number;
   /** The table that the inspector's Cluster view shows below the nodes. */
   readonly table?: NodeTable;
+}
+
+/** What a protocol claims to achieve under the fault `slow-world`. */
+export interface SlowWorldLimits {
+  /** The number of healthy nodes with which operations complete. Defaults to a majority. */
+  readonly healthyNodes?: number;
+  /**
+   * The bytes that nodes and clients may send in total for each completed operation, while all nodes are healthy. By
+   * default, there is no limit.
+   */
+  readonly bytesPerOperationMax?: number;
 }
 
 /** A table with a row for each node. */

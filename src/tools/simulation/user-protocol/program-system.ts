@@ -6,11 +6,11 @@ import { referenceTo } from '../../../cluster/programs/start-program.ts';
 import { excerpt } from '../../../support/text.ts';
 import { checkerOf } from '../../checks/models.ts';
 import { RECOVERY_MS_MAX } from '../experiment-defaults.ts';
-import type { System, SystemOptions } from '../system.ts';
+import type { SlowWorldGoals, System, SystemOptions } from '../system.ts';
 import { expectOk, type Violation } from '../violation.ts';
 import { instrumentedProgram } from '../watch/instrumented-program.ts';
 import { ViolationRecorder } from '../watch/violation-recorder.ts';
-import { tolerates } from './assumptions.ts';
+import { mayAbandon, tolerates } from './assumptions.ts';
 import { ClusterStates } from './cluster-states.ts';
 import { CodeNotes } from './code-notes.ts';
 import type { ClusterState, ProtocolDefinition } from './definition.ts';
@@ -19,6 +19,7 @@ import { blamingWorkload } from './mistakes.ts';
 import { hasEventually, invariantChecker, unmetIn } from './properties.ts';
 import { Recipients } from './recipients.ts';
 import { SimulatedClients } from './simulated-clients.ts';
+import { programGoals } from './slow-world-goals.ts';
 
 /** How long the predicates of `eventually` must stay true. */
 const STABLE_MS = 1000;
@@ -133,6 +134,10 @@ export class ProgramSystem implements System {
     this.#working = this.violations.watch(this.#clients.run());
   }
 
+  goalsIn(): SlowWorldGoals {
+    return programGoals(this.#definition, this.host, this.#clients);
+  }
+
   async finish(): Promise<void> {
     this.#clients.stop();
     using _ = this.#clients.abandonBeforeDeadline();
@@ -189,8 +194,7 @@ export class ProgramSystem implements System {
   }
 
   get notes(): readonly string[] {
-    // Under `crashStop`, the simulator itself leaves calls open.
-    const ofCalls = this.#definition.assumes?.crashStop ? [] : this.#clients.calls.notes;
+    const ofCalls = mayAbandon(this.#definition) ? [] : this.#clients.calls.notes;
     return [
       ...this.#states.notes,
       ...this.#code.notes,

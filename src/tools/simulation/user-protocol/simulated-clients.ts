@@ -6,6 +6,7 @@ import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import type { ProgramCluster, RequestOptions } from '../../../cluster/programs/program-cluster.ts';
 import { CLIENTS_DEFAULT, RECOVERY_MS_MAX } from '../experiment-defaults.ts';
 import { AbandonableOperation } from './abandonable-operation.ts';
+import { mayAbandon } from './assumptions.ts';
 import { CallRecorder } from './call-recorder.ts';
 import type { ClientExchange, ProtocolDefinition, WorkloadClient } from './definition.ts';
 import type { Recipients } from './recipients.ts';
@@ -31,6 +32,10 @@ export class SimulatedClients {
   readonly waiting = new Set<ClientExchange>();
   /** The number of operations that have ended. */
   completed = 0;
+  /** The number of those operations that were abandoned. */
+  abandoned = 0;
+  /** If set, an operation that waits only for other nodes is abandoned. */
+  healthy: readonly string[] | undefined;
   /** Whether operations were abandoned that may have been waiting for running nodes. */
   wasBlocked = false;
   readonly #definition: ProtocolDefinition;
@@ -39,7 +44,7 @@ export class SimulatedClients {
   readonly #recipients: Recipients;
   readonly #pauseMsMax: number;
   readonly #clients: readonly WorkloadClient[];
-  /** Under `crashStop`, the current operation of each client. */
+  /** Under `crashStop` or `slowWorld`, the current operation of each client. */
   readonly #operations = new Map<number, AbandonableOperation>();
   #isStopping = false;
 
@@ -80,7 +85,7 @@ export class SimulatedClients {
   }
 
   async #operate(client: WorkloadClient): Promise<void> {
-    if (this.#definition.assumes?.crashStop) await this.#operateUntilAbandoned(client);
+    if (mayAbandon(this.#definition)) await this.#operateUntilAbandoned(client);
     else await this.#definition.workload(client);
     this.completed += 1;
   }
@@ -89,16 +94,25 @@ export class SimulatedClients {
     const operation = new AbandonableOperation();
     this.#operations.set(client.client, operation);
     const watch = (): void => {
-      operation.abandonIfHopeless(this.#host.running);
+      operation.abandonIfHopeless(this.#respondingNodes);
       cancel = this.#host.clock.after(PATIENCE_MS, watch);
     };
     let cancel = this.#host.clock.after(PATIENCE_MS, watch);
     try {
-      await Promise.race([this.#definition.workload(client), operation.abandoned]);
+      const counted = operation.abandoned.then(() => {
+        this.abandoned += 1;
+      });
+      await Promise.race([this.#definition.workload(client), counted]);
     } finally {
       cancel();
       this.#operations.delete(client.client);
     }
+  }
+
+  /** The nodes from which a response can still be expected. */
+  get #respondingNodes(): readonly string[] {
+    const nodes = this.#definition.assumes?.crashStop ? this.#host.running : this.#host.nodes;
+    return nodes.filter((node) => this.healthy?.includes(node) ?? true);
   }
 
   /** A running node may wait for one that has stopped permanently, which is indistinguishable from a bug. */
