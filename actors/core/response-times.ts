@@ -11,6 +11,8 @@ const HELD_MS_MAX = 10_000;
 const ORDERED_MS = 5000;
 /** An estimate falls by about two thirds of its excess in this time, provided that samples arrive. */
 const FALLING_MS = 400;
+/** An estimate expires if no sample has arrived for this long, plus twice its own value. */
+const EXPIRY_MS = 5000;
 /** A peer is absent once it has been silent for this much longer than its response time explains. */
 const ABSENT_MS = 1000;
 
@@ -19,9 +21,15 @@ class Estimate {
   ms = 0;
   #notedMs = Number.NEGATIVE_INFINITY;
 
+  /** Returns 0 once the estimate has expired, because the conditions may have changed. */
+  msAt(nowMs: number): number {
+    return nowMs - this.#notedMs > EXPIRY_MS + 2 * this.ms ? 0 : this.ms;
+  }
+
   note(sampleMs: number, nowMs: number): void {
     const weight = Math.min(1 / 2, (nowMs - this.#notedMs) / FALLING_MS);
-    this.ms = Math.max(sampleMs, this.ms + weight * (sampleMs - this.ms));
+    const ms = this.msAt(nowMs);
+    this.ms = Math.max(sampleMs, ms + weight * (sampleMs - ms));
     this.#notedMs = nowMs;
   }
 }
@@ -37,8 +45,12 @@ class Peer {
   /** The time in the last stamp that the peer has echoed. */
   echoedMs = Number.NEGATIVE_INFINITY;
 
-  get responseMs(): number {
-    return this.roundTrip.ms + this.flushMs;
+  responseMsAt(nowMs: number): number {
+    return this.hasExpired(nowMs) ? 0 : this.roundTrip.msAt(nowMs) + this.flushMs;
+  }
+
+  hasExpired(nowMs: number): boolean {
+    return nowMs - this.heardMs > EXPIRY_MS + 2 * (this.roundTrip.ms + this.flushMs);
   }
 }
 
@@ -71,7 +83,7 @@ export class ResponseTimes {
 
   /** The flush time of this node. It keeps rising while the disk is stalled. */
   get flushMs(): number {
-    return Math.max(this.#flush.ms, this.flushingMs);
+    return Math.max(this.#flush.msAt(this.#clock.now()), this.flushingMs);
   }
 
   /** How long the oldest unfinished flush has taken so far, or 0. */
@@ -88,7 +100,7 @@ export class ResponseTimes {
   get measured(): MeasuredTimes {
     const heard = [...this.#peers].filter(([, peer]) => peer.roundTrip.ms > 0);
     return {
-      flushMs: rounded(this.flushMs),
+      flushMs: rounded(Math.max(this.#flush.ms, this.flushingMs)),
       roundTripMs: Object.fromEntries(heard.map(([name, peer]) => [name, rounded(peer.roundTrip.ms)])),
     };
   }
@@ -137,9 +149,13 @@ export class ResponseTimes {
     this.#peers.delete(name);
   }
 
+  roundTripMsOf(name: string): number {
+    return this.#peers.get(name)?.roundTrip.msAt(this.#clock.now()) ?? 0;
+  }
+
   /** Returns the time that a peer needs to respond to a message after a flush, or 0 if that is unknown. */
   responseMsOf(name: string): number {
-    return this.#peers.get(name)?.responseMs ?? 0;
+    return this.#peers.get(name)?.responseMsAt(this.#clock.now()) ?? 0;
   }
 
   /** Returns whether a frame that was sent to a peer after `sinceMs` has arrived, and a later frame has come back. */
@@ -152,15 +168,14 @@ export class ResponseTimes {
     return this.#clock.now() - (this.#peers.get(name)?.heardMs ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** Returns the time in which `count` of these peers respond, or else all those that are not absent. */
+  /** Returns the time in which `count` of these peers respond. Absent peers count only if the others are too few. */
   responseMsOfFastest(count: number, names: readonly string[]): number {
-    const peers = names.flatMap((name) => this.#peers.get(name) ?? []);
-    const lastHeardMs = Math.max(...peers.map(({ heardMs }) => heardMs));
-    const times = peers
-      .filter(({ heardMs, responseMs }) => lastHeardMs - heardMs <= ABSENT_MS + 2 * responseMs)
-      .map(({ responseMs }) => responseMs)
-      .sort((a, b) => a - b);
-    return times.slice(0, count).at(-1) ?? 0;
+    const nowMs = this.#clock.now();
+    const known = names.flatMap((name) => this.#peers.get(name) ?? []).filter((peer) => !peer.hasExpired(nowMs));
+    const lastHeardMs = Math.max(...known.map(({ heardMs }) => heardMs));
+    const present = known.filter((peer) => lastHeardMs - peer.heardMs <= ABSENT_MS + 2 * peer.responseMsAt(nowMs));
+    const times = (present.length >= count ? present : known).map((peer) => peer.responseMsAt(nowMs));
+    return times.sort((a, b) => a - b).slice(0, count).at(-1) ?? 0;
   }
 
   #peerOf(name: string): Peer {

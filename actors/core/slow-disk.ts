@@ -6,7 +6,7 @@ const SLOW_MS_MIN = 25;
 /** A flush is slow if it takes this many times as long as a round trip to a majority and their flushes. */
 const SLOW_FACTOR = 4;
 /** How long a disk must be slow without interruption. The time doubles whenever that has led to a handover. */
-const PATIENCE_MS = { min: 1000, max: 64_000 };
+const PATIENCE_MS = { min: 750, max: 48_000 };
 /** A peer that has been silent for longer may be waiting for its own disk. */
 const SILENT_MS_MAX = 250;
 
@@ -35,6 +35,17 @@ export class SlowDisk {
     const { flushingMs } = this.#times;
     if (this.#slowMs + this.#uncountedMs(flushingMs) < this.#patienceMs) return NOBODY;
     return this.#majorityFasterThan(Math.max(flushingMs, this.#lastFlushMs));
+  }
+
+  /**
+   * Returns the response time of a leader, without the part that only a slow disk explains. A leader whose disk has
+   * stopped may fall silent before it can hand over.
+   */
+  toleratedMsOf(leader: string): number {
+    const times = this.#times;
+    const roundTripMs = times.roundTripMsOf(leader);
+    const flushMsMax = Math.max(SILENT_MS_MAX, SLOW_FACTOR * (roundTripMs + times.flushMs));
+    return Math.min(times.responseMsOf(leader), roundTripMs + flushMsMax);
   }
 
   noteFlush(durationMs: number): void {

@@ -18,6 +18,8 @@ const MARGIN = 2;
 const LIMIT_MS_MAX = 30_000;
 /** Failed attempts raise a time limit up to this value, or to what the slowest peer needs. */
 const GROWN_MS_MAX = 1000;
+/** No measurement stretches the random delay before an election further. */
+const SPREAD_MS_MAX = 3000;
 
 /** While a frame is arriving slowly, its host reports that at this interval. */
 export const ARRIVAL_REPORT_MS = 50;
@@ -38,8 +40,11 @@ export type Receiving = { readonly type: 'synod.receiving' };
 export interface TimeLimit {
   /** The peers whose responses the limit must allow for. See {@link Timeouts.follow} for `leader`. */
   readonly awaits: 'leader' | 'majority' | 'all';
-  /** Whether the limit also lasts while a frame is crossing a slow link to or from these peers. */
-  readonly awaitsTransfers?: true;
+  /**
+   * Whether the limit also lasts while a frame is crossing a slow link to or from these peers. With `ofMajority`, that
+   * holds only while a majority is in contact.
+   */
+  readonly awaitsTransfers?: true | 'ofMajority';
   /** Whether the limit doubles each time it expires, until there is a leader. */
   readonly grows?: true;
   /** For a delay that is derived from a setting, such as a random one: the value of that setting. */
@@ -47,8 +52,10 @@ export interface TimeLimit {
   readonly maxMs?: number;
 }
 
-/** The silence after which a node suspects its leader. */
-export const SILENCE: TimeLimit = { awaits: 'leader', awaitsTransfers: true };
+/** The silence after which a node suspects its leader. The maximum covers the first heartbeat after a vote. */
+export const SILENCE: TimeLimit = { awaits: 'leader', awaitsTransfers: true, maxMs: 4000 };
+/** The silence of a majority after which a leader steps down. A slow minority does not stretch it. */
+export const QUORUM: TimeLimit = { awaits: 'majority', awaitsTransfers: 'ofMajority' };
 /** The wait before a role repeats a small message or sends a probe. Doing so too early costs little. */
 export const RESEND: TimeLimit = { awaits: 'majority', maxMs: 1000 };
 /** The time in which a majority responds. */
@@ -60,7 +67,7 @@ export const ATTEMPT: TimeLimit = { awaits: 'majority', grows: true };
 
 /** The random delay before an election. It separates two candidates if it spans one response time. */
 export function spreadOf(electionSpreadMs: number): TimeLimit {
-  return { awaits: 'majority', settingMs: MARGIN * Math.max(1, electionSpreadMs) };
+  return { awaits: 'majority', settingMs: MARGIN * Math.max(1, electionSpreadMs), maxMs: MARGIN * SPREAD_MS_MAX };
 }
 
 /**
@@ -166,10 +173,10 @@ export class Timeouts {
     return isOver && nowMs >= this.#transferEndMs(limit, sinceMs, peer);
   }
 
-  /** Returns whether a frame is crossing a slow link to or from any peer. */
+  /** Whether a frame is crossing a slow link, and a majority is in contact. */
   get isTransferring(): boolean {
     const nowMs = this.#clock.now();
-    return this.#transferEndMs(WORK, nowMs, undefined) > nowMs;
+    return this.#transferEndMs(QUORUM, nowMs, undefined) > nowMs;
   }
 
   /**
@@ -208,16 +215,29 @@ export class Timeouts {
 
   #responseMs({ awaits }: TimeLimit, peer: string | undefined): number {
     const { times } = this;
-    if (peer !== undefined || awaits === 'leader') return times.responseMsOf(peer ?? this.#leader);
+    if (peer !== undefined) return times.responseMsOf(peer);
+    if (awaits === 'leader') return this.slowDisk.toleratedMsOf(this.#leader);
     if (awaits === 'all') return Math.max(0, ...this.peers().map((other) => times.responseMsOf(other)));
     const voters = this.#voters();
     return times.responseMsOfFastest(Math.floor(voters.length / 2), voters);
   }
 
+  get #isMajorityInContact(): boolean {
+    const { times } = this;
+    const voters = this.#voters();
+    const inContact = voters.filter((voter) => {
+      const transferredMs = this.#transferredMs.get(voter) ?? Number.NEGATIVE_INFINITY;
+      const silentMs = Math.min(times.silentMsOf(voter), this.#clock.now() - transferredMs);
+      return silentMs < STALLED_MS + times.responseMsOf(voter);
+    });
+    return inContact.length >= Math.floor(voters.length / 2);
+  }
+
   /** Returns the time until which the transfers that a limit awaits count as progressing. */
   #transferEndMs({ awaits, awaitsTransfers }: TimeLimit, sinceMs: number, peer: string | undefined): number {
     let endMs = Number.NEGATIVE_INFINITY;
-    if (!awaitsTransfers) return endMs;
+    if (!awaitsTransfers || this.#transferredMs.size === 0) return endMs;
+    if (awaitsTransfers === 'ofMajority' && !this.#isMajorityInContact) return endMs;
     const only = peer ?? (awaits === 'leader' ? this.#leader : undefined);
     for (const [other, transferredMs] of this.#transferredMs) {
       if (only !== undefined && other !== only) continue;

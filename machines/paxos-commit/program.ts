@@ -1,6 +1,6 @@
 import { IDLE_MS } from '../../actors/core/idle-watch.ts';
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
-import { RESPONSE, Timeouts, WORK } from '../../actors/core/timeouts.ts';
+import { RESPONSE, Timeouts, QUORUM, WORK } from '../../actors/core/timeouts.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { acceptor } from '../paxos/acceptor/acceptor.ts';
@@ -98,8 +98,8 @@ export const program: LoadProgram = (
         patienceMs: { ...WORK, settingMs: settings.voteTimeoutMs },
         scoutingMs: RESPONSE,
       },
-      'coordinator.active': { quorumMs: WORK },
-      'coordinator.settling': { quorumMs: WORK },
+      'coordinator.active': { quorumMs: QUORUM },
+      'coordinator.settling': { quorumMs: QUORUM },
       ...COMMIT_TIME_LIMITS,
     },
   });

@@ -1,5 +1,5 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
-import { RESEND, Timeouts, WORK } from '../../actors/core/timeouts.ts';
+import { RESEND, Timeouts, QUORUM } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
@@ -95,7 +95,7 @@ export const program: LoadProgram = async (world, options) => {
   // The leader tolerates silent followers at least as long as they tolerate a silent leader.
   const extraRounds = (): number => {
     if (timeouts.isTransferring) return Number.POSITIVE_INFINITY;
-    const limitMs = timeouts.limitMs(WORK, settings.electionTimeoutMs);
+    const limitMs = timeouts.limitMs(QUORUM, settings.electionTimeoutMs);
     const slackMs = Math.max(0, limitMs - ROUNDS_WITHOUT_QUORUM_MAX * settings.progressMs);
     return (slackMs + timeouts.extensionMs) / settings.progressMs;
   };

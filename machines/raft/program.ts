@@ -1,5 +1,5 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
-import { ATTEMPT, RESEND, SILENCE, spreadOf, Timeouts, WORK } from '../../actors/core/timeouts.ts';
+import { ATTEMPT, RESEND, SILENCE, spreadOf, Timeouts, QUORUM } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
@@ -99,7 +99,7 @@ export const program: LoadProgram = async (world, options) => {
         candidacyMs: { awaits: 'majority', settingMs: settings.electionTimeoutMs },
       },
       'server.candidate.vote': { candidacyMs: { ...ATTEMPT, settingMs: settings.electionTimeoutMs } },
-      'server.leader': { electionTimeoutMs: RESEND, quorumTimeoutMs: WORK },
+      'server.leader': { electionTimeoutMs: RESEND, quorumTimeoutMs: QUORUM },
       server: { retryMs: RESEND },
     },
   });

@@ -84,8 +84,8 @@ export class Gateway {
   #target: string;
   /** When the target last completed a request, or when it became the target. */
   #targetServedMs = 0;
-  /** The position on the links at that time. */
-  #servedMark = 0;
+  /** The position on the links when a response of the target was first late since then. */
+  #lateMark: number | undefined;
   #needsRelay = false;
   /** The leader that the last relayed response came from. It becomes the target once it replies to a probe. */
   #relayedFrom: string | undefined;
@@ -177,7 +177,9 @@ export class Gateway {
    * request.
    */
   noteSilent(node: string, nowMs: number): void {
-    if (node !== this.#target || nowMs - this.#targetServedMs < SILENT_MS + this.links.extraMs(node)) return;
+    if (node !== this.#target) return;
+    this.#lateMark ??= this.links.mark;
+    if (nowMs - this.#targetServedMs < SILENT_MS + this.links.extraMs(node)) return;
     this.#needsRelay = true;
     this.#tryNext();
   }
@@ -186,8 +188,8 @@ export class Gateway {
   noteTransfer(node: string): void {
     this.links.noteTransfer(node);
     // Once the earlier requests have arrived, a stream of new ones is no reason to wait.
-    if (node === this.#target && !this.links.hasPassed(node, this.#servedMark))
-      this.#targetServedMs = this.clock.now();
+    const hasArrived = this.#lateMark !== undefined && this.links.hasPassed(node, this.#lateMark);
+    if (node === this.#target && !hasArrived) this.#targetServedMs = this.clock.now();
   }
 
   /**
@@ -197,7 +199,7 @@ export class Gateway {
   noteServed(node: string): void {
     if (node !== this.#target) return;
     this.#targetServedMs = this.clock.now();
-    this.#servedMark = this.links.mark;
+    this.#lateMark = undefined;
   }
 
   /** Records that `user` has queued operations up to `position`. */
@@ -335,17 +337,15 @@ export class Gateway {
     this.#users.clear();
   }
 
-  /** Switches the target to the next node that is up. */
+  /** Switches the target to the next node that is up, and if possible to one that replies to probes. */
   #tryNext(): void {
     const { nodes } = this.#host;
-    const from = nodes.indexOf(this.#target);
-    for (let step = 1; step <= nodes.length; step++) {
-      const next = nodes[(from + step) % nodes.length]!;
-      if (!this.#up.has(next)) continue;
-      this.#moveTo(next);
-      this.#relayedFrom = undefined;
-      return;
-    }
+    const from = nodes.indexOf(this.#target) + 1;
+    const up = [...nodes.slice(from), ...nodes.slice(0, from)].filter((node) => this.#up.has(node));
+    const next = up.find((node) => node !== this.#target && !this.links.probeIfMute(node)) ?? up[0];
+    if (next === undefined) return;
+    this.#moveTo(next);
+    this.#relayedFrom = undefined;
   }
 
   *#parts(): Iterable<GatewayUser> {
@@ -373,9 +373,8 @@ export class Gateway {
   #tick(nowMs: number): void {
     let isPending = false;
     for (const user of this.#parts()) isPending = user.tick?.(nowMs) || isPending;
-    if (!isPending) return;
     this.links.tick(nowMs);
-    this.#requestTick();
+    if (isPending) this.#requestTick();
   }
 }
 

@@ -6,7 +6,7 @@ import { RETRY_MS } from './call.ts';
 
 /** No measurement makes a client wait longer before it tries another node. */
 const LIMIT_MS_MAX = 10_000;
-/** While calls are pending, a slow link is measured again after this time, because it may have recovered. */
+/** While clients make calls, a slow link is measured again after this time, because it may have recovered. */
 const MEASURE_MS = 1000;
 
 class Link {
@@ -85,6 +85,15 @@ export class NodeLinks {
   awaitsProbe(user: string, node: string, mark: number): boolean {
     if (this.hasPassed(node, mark)) return false;
     this.probeIfNeeded(user, node, mark);
+    return true;
+  }
+
+  /** Returns whether the reply to the last probe is overdue. If so, sends another, because the node may have recovered. */
+  probeIfMute(node: string): boolean {
+    const { probed, answered } = this.#linkTo(node);
+    if (probed === undefined || answered === probed.request || this.isTalking(node)) return false;
+    if (this.#clock.now() - probed.sentMs < RETRY_MS + this.extraMs(node)) return false;
+    this.probe(probed.user, node);
     return true;
   }
 

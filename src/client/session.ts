@@ -97,6 +97,8 @@ export class Session implements GatewayUser {
   #outdatedInquiry = 0;
   /** For the inquiries since then: the first operation that was unsent when the oldest of them left. */
   #inquiredEnd = 0;
+  /** The node that has reported since the last retry that the oldest operation is under way. */
+  #confirmedBy: string | undefined;
   #idleWaiters: (() => void)[] = [];
   /** The calls waiting for the session to open. */
   #openCalls: Call[] = [];
@@ -210,8 +212,9 @@ export class Session implements GatewayUser {
     this.#openCalls = this.#openCalls.filter(({ isSettled }) => !isSettled);
     const { links, target } = this.#gateway;
     if (this.#backoff.retryIfDue(nowMs, this.#extraMs)) {
+      if (this.#confirmedBy !== target) this.#gateway.noteSilent(target, nowMs);
+      this.#confirmedBy = undefined;
       links.probeIfNeeded(this.#name, target);
-      this.#gateway.noteSilent(target, nowMs);
       if (this.#bytesInFlight > REPEATED_BYTES_MAX) this.#inquire();
       else this.#resendAll();
     }
@@ -313,7 +316,10 @@ export class Session implements GatewayUser {
     this.#outdatedInquiry = this.#inquiries;
     // Results that have arrived since the inquiry show that its operations were not lost.
     if (missing <= this.#acknowledged) return;
-    if (missing > this.#acknowledged + 1) this.#gateway.noteServed(node);
+    if (missing > this.#acknowledged + 1) {
+      this.#confirmedBy = node;
+      this.#gateway.noteServed(node);
+    }
     if (missing >= this.#inquiredEnd) return;
     this.#backoff.restart(nowMs);
     this.#resendFrom(missing);
@@ -429,6 +435,7 @@ export class Session implements GatewayUser {
     )
       this.#fillGap(this.#acknowledged + 1);
     if (this.#acknowledged === before) return;
+    this.#confirmedBy = undefined;
     this.#backoff.reset(nowMs);
     if (this.#groups.size === 0) this.#noteIdle();
     else if (this.#groups.nextToSend < this.#groups.next) this.#gateway.requestFlush();

@@ -1,0 +1,78 @@
+import { expect } from 'chai';
+import { LOGS, startLog } from './slow-cluster.ts';
+
+type Log = Awaited<ReturnType<typeof startLog>>;
+
+/** Writes one value after the other, and returns how long the last write took. */
+async function writeFor({ world, store, finish }: Log, ms: number): Promise<number> {
+  const endMs = world.clock.now() + ms;
+  for (;;) {
+    const startMs = world.clock.now();
+    await finish(store.put('key', 'value'));
+    const tookMs = world.clock.now() - startMs;
+    if (world.clock.now() >= endMs) return tookMs;
+    await world.run(world.clock.now() + 20);
+  }
+}
+
+for (const protocol of LOGS) {
+  describe(`a ${protocol} cluster with one bad node`, () => {
+    it('replaces a leader whose disk has stopped within 2 s', async () => {
+      await using log = await startLog(protocol);
+      const leader = await log.leader();
+      log.world.changePace(String(leader), { flushMsMax: 1e9 });
+      await log.finish(log.store.put('key', 'value'), 2000);
+      await log.finish(log.cluster.crash(leader));
+    });
+
+    it('replaces a leader whose disk is much slower than the others', async () => {
+      await using log = await startLog(protocol);
+      const leader = await log.leader();
+      log.world.changePace(String(leader), { flushMsMax: 1000 });
+      expect(await writeFor(log, 8000)).to.be.below(10);
+      expect(await log.leader()).to.not.equal(leader);
+    });
+
+    it('keeps its leader when all disks become slow', async () => {
+      await using log = await startLog(protocol);
+      const termOf = async (node: number) => (await log.finish(log.cluster.report(node)))!.leader.term;
+      const leader = await log.leader();
+      const term = await termOf(leader);
+      for (const node of log.world.nodes) log.world.changePace(node, { flushMsMax: 150 });
+      await writeFor(log, 8000);
+      expect([await log.leader(), await termOf(leader)]).to.deep.equal([leader, term]);
+    });
+
+    it('serves a client that reaches only followers', async () => {
+      await using log = await startLog(protocol);
+      await log.cluster.disconnect(await log.leader(), 'clients');
+      await log.finish(log.store.put('key', 'first'), 2000);
+      await log.finish(log.store.put('key', 'second'), 20);
+      expect(await log.finish(log.store.get('key'), 20)).to.equal('second');
+    });
+
+    it('updates a follower that hears the leader but cannot respond', async () => {
+      await using log = await startLog(protocol);
+      const leader = await log.leader();
+      const node = (leader + 1) % 3;
+      log.world.linkOneWay(String(node), String(leader), false);
+      // The leader sends no more entries than its window allows.
+      for (let count = 1; count <= 100; count++) await log.finish(log.store.put('key', `${count}`));
+      await log.pass(5000);
+      expect(await log.finish(log.store.get('key', { consistency: 'stale', node }))).to.equal('100');
+    });
+
+    it('repairs one node after the other without a restart in between', async () => {
+      await using log = await startLog(protocol);
+      const { cluster, store, finish } = log;
+      await finish(store.put('key', 'kept'));
+      for (const node of [0, 1, 2]) {
+        await finish(cluster.crash(node));
+        log.world.forget(String(node));
+        await finish(cluster.restart(node));
+        await log.pass(2000);
+        expect(await finish(store.get('key', { consistency: 'stale', node }))).to.equal('kept');
+      }
+    });
+  });
+}

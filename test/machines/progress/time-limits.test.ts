@@ -1,0 +1,82 @@
+import { expect } from 'chai';
+import { type Client, kv, openKeyValueStore } from 'synod';
+import { createSimulatedCluster } from 'synod/simulation';
+import { seeds } from '../../seeds.ts';
+import { controlsOf, LOGS, startLog } from './slow-cluster.ts';
+
+const ROUND_TRIP_MS = 400;
+const FLUSH_MS = 250;
+const PATIENT = { timeoutMs: 60_000 };
+const OPTIONS = {
+  raft: { protocol: 'raft', application: kv },
+  paxos: { protocol: 'paxos', application: kv },
+  '2pc': { protocol: '2pc' },
+  'paxos-commit': { protocol: '2pc', coordinator: 'replicated' },
+};
+
+for (const protocol of ['raft', 'paxos', '2pc', 'paxos-commit'] as const) {
+  describe(`${protocol} with its default timeouts`, () => {
+    it('starts on slow links and disks, survives a restart of its leader, and reports the measured times', async () => {
+      for (const seed of seeds(1, 50)) {
+        const isLog = protocol === 'raft' || protocol === 'paxos';
+        const disk = { flushMsMin: FLUSH_MS, flushMsMax: FLUSH_MS };
+        const options = { ...OPTIONS[protocol], nodes: 3, seed, disk };
+        const { cluster, world } = createSimulatedCluster(options as { protocol: '2pc'; nodes: 3; seed: 1 });
+        const { finish, delay } = controlsOf(world);
+        await delay(ROUND_TRIP_MS);
+        await finish(cluster.start());
+        const client = await finish(cluster.client(PATIENT));
+        const store = isLog ? openKeyValueStore(client as unknown as Client) : client;
+        await finish<unknown>(store.put('key', 'before'));
+
+        const { leader, nodes } = await finish(cluster.status());
+        const { flushMs, roundTripMs } = nodes[leader!]!.times!;
+        expect(flushMs).to.be.within(FLUSH_MS, 2 * FLUSH_MS);
+        expect(Object.values(roundTripMs)).to.have.length(2);
+        for (const ms of Object.values(roundTripMs)) expect(ms).to.be.within(ROUND_TRIP_MS, ROUND_TRIP_MS + 20);
+
+        await finish(cluster.crash(leader!));
+        await finish(cluster.restart(leader!));
+        await finish(cluster.settled());
+        await finish<unknown>(store.put('key', 'after'));
+        expect(await finish<unknown>(store.get('key'))).to.equal('after');
+        await finish(cluster.close());
+      }
+    });
+  });
+}
+
+for (const protocol of LOGS) {
+  describe(`the time limits of ${protocol}`, () => {
+    it('shrink again when the links have recovered', async () => {
+      await using log = await startLog(protocol);
+      const { world, store, finish, pass, delay } = log;
+      await delay(1000);
+      await finish(store.put('key', 'slow', PATIENT));
+      await delay(0);
+      await pass(5000);
+      const leader = String(await log.leader());
+      for (const other of world.nodes) await world.link(leader, other, false);
+      await finish(store.put('key', 'fast'), 1000);
+    });
+
+    it('let a write succeed within 2 s after a partition of an hour', async () => {
+      await using log = await startLog(protocol);
+      log.connect(false);
+      await log.pass(3_600_000);
+      log.connect(true);
+      await log.finish(log.store.put('key', 'value'), 2000);
+    });
+
+    it('keep the leader while a value needs seconds to cross a link, and the value crosses it once', async () => {
+      await using log = await startLog(protocol);
+      const leader = await log.leader();
+      log.throttle(100);
+      const [fromClients, fromLeader] = [log.countBytes('clients'), log.countBytes(String(leader))];
+      await log.finish(log.store.put('key', 'x'.repeat(300_000)));
+      expect(await log.leader()).to.equal(leader);
+      expect(fromClients.bytes).to.be.below(1.1 * 300_000);
+      expect(fromLeader.bytes).to.be.below(2 * 1.4 * 300_000);
+    });
+  });
+}

@@ -1,0 +1,42 @@
+import { expect } from 'chai';
+import { SIMULATED_PROTOCOLS } from '../../../../../src/protocols/index.ts';
+import { FAULT_NAMES } from '../../../../../src/tools/simulation/faults/index.ts';
+import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
+import { Pins, pinnedFirst } from '../../../../pinned-seeds.ts';
+import type { FixedBug } from '../support/fixed-bugs/fixed-bug.ts';
+import { PROGRESS_BUGS } from '../support/progress-bugs.ts';
+
+const SEEDS_MAX = 60;
+const ONLY_SLOW = { ...Object.fromEntries(FAULT_NAMES.map((name) => [name, 0])), 'slow-world': 1000 };
+
+/** Returns the message of the violation that a seed finds, if any. */
+async function failureOf({ protocol, tuning, patch, instrument }: FixedBug, seed: number) {
+  using _ = patch?.();
+  const { failure } = await examine({
+    protocol: SIMULATED_PROTOCOLS[protocol],
+    seed,
+    nodes: 3,
+    faults: { ...ONLY_SLOW, ...tuning?.faults },
+    instruments: instrument === undefined ? [] : [instrument],
+  });
+  return failure?.message;
+}
+
+describe('seeded runs in a slow world find the planted bug:', () => {
+  const pins = new Pins<number>('slow-world');
+  for (const bug of PROGRESS_BUGS) {
+    it(bug.what, async () => {
+      const pin = pins.get(bug.what);
+      for (const seed of pinnedFirst(pin === undefined ? [] : [pin], SEEDS_MAX)) {
+        const failure = await failureOf(bug, seed);
+        if (failure === undefined) continue;
+        expect(failure).to.match(/^liveness|^data is sent once|lost/);
+        const { patch: _, instrument: __, ...withoutBug } = bug;
+        expect(await failureOf(withoutBug, seed), 'without the bug').to.equal(undefined);
+        pins.update(bug.what, seed);
+        return;
+      }
+      expect.fail(`${SEEDS_MAX} seeds have not found it`);
+    });
+  }
+});
