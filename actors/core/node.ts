@@ -2,6 +2,7 @@ import type { AnyMachineSnapshot } from 'xstate';
 import { isReserved, packFrames, unpackFrame } from '../encoding/codec.ts';
 import { estimateBytes } from '../encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../storage/journal.ts';
+import { CongestedLinkError } from '../support/errors.ts';
 import { checkOption } from '../support/options.ts';
 import type { Envelope, Message, Received, Stamp } from './address.ts';
 import { type Address, addressOf, nodeOf } from './address.ts';
@@ -421,7 +422,14 @@ export class Node {
         this.#world.warn(error as Error);
       }
     }
-    for (const [peer, stamp] of stamps ?? []) this.#timeouts?.times.noteStamp(peer, stamp);
+    for (const [peer, stamp] of stamps ?? []) this.#noteStamp(peer, stamp);
+  }
+
+  #noteStamp(peer: string, stamp: Stamp): void {
+    const times = this.#timeouts?.times;
+    times?.noteStamp(peer, stamp);
+    const roundTripMs = times?.takeCongestedMs(peer);
+    if (roundTripMs !== undefined) this.#world.warn(new CongestedLinkError(this.name, peer, roundTripMs));
   }
 
   /** Handles a message that is for the node itself. Returns false if it is for a role. */

@@ -13,6 +13,8 @@ const ORDERED_MS = 5000;
 const FALLING_MS = 400;
 /** An estimate expires if no sample has arrived for this long, plus twice its own value. */
 const EXPIRY_MS = 5000;
+/** A link carries less than it is given if its round trips stay this long for this period. */
+const CONGESTED = { roundTripMs: 10_000, periodMs: 30_000 };
 /** A peer is absent once it has been silent for this much longer than its response time explains. */
 const ABSENT_MS = 1000;
 
@@ -42,6 +44,8 @@ class Peer {
   sentMs = Number.NEGATIVE_INFINITY;
   heardMs = Number.NEGATIVE_INFINITY;
   stampedMs = Number.NEGATIVE_INFINITY;
+  /** When the last round trip was not congested, or the congestion was last reported. */
+  clearMs: number | undefined;
   /** The time in the last stamp that the peer has echoed. */
   echoedMs = Number.NEGATIVE_INFINITY;
 
@@ -75,6 +79,7 @@ export class ResponseTimes {
   readonly #flush = new Estimate();
   /** The start times of the journal's transactions that are not on disk yet, oldest first. */
   readonly #flushing: number[] = [];
+  #hasMeasured = false;
 
   constructor(clock: Pick<Clock, 'now'>) {
     this.#clock = clock;
@@ -95,6 +100,15 @@ export class ResponseTimes {
   /** The nodes with which this node has exchanged frames, unless their connections have closed since. */
   get peers(): Iterable<string> {
     return this.#peers.keys();
+  }
+
+  /** The longest response time that was last measured for any peer, however long ago. Undefined before any measurement. */
+  get lastResponseMsMax(): number | undefined {
+    if (!this.#hasMeasured) return undefined;
+    return Math.max(
+      0,
+      ...Array.from(this.#peers.values(), ({ roundTrip, flushMs }) => roundTrip.ms + flushMs),
+    );
   }
 
   get measured(): MeasuredTimes {
@@ -140,8 +154,19 @@ export class ResponseTimes {
     peer.flushMs = flushMs;
     // The peer may echo a stamp of this node's previous incarnation.
     if (echoMs === undefined || echoMs < this.#startMs || echoMs > nowMs) return;
+    this.#hasMeasured = true;
     peer.echoedMs = echoMs;
     peer.roundTrip.note(Math.max(0, nowMs - echoMs - heldMs), nowMs);
+  }
+
+  /** Returns the round trip to a peer if its link has been congested for long. Does so once for each such period. */
+  takeCongestedMs(name: string): number | undefined {
+    const peer = this.#peerOf(name);
+    const nowMs = this.#clock.now();
+    if (peer.clearMs === undefined || peer.roundTrip.ms < CONGESTED.roundTripMs) peer.clearMs = nowMs;
+    if (nowMs - peer.clearMs < CONGESTED.periodMs) return undefined;
+    peer.clearMs = nowMs;
+    return peer.roundTrip.ms;
   }
 
   /** Discards what is known about a peer whose connection has closed. */
@@ -171,11 +196,20 @@ export class ResponseTimes {
   /** Returns the time in which `count` of these peers respond. Absent peers count only if the others are too few. */
   responseMsOfFastest(count: number, names: readonly string[]): number {
     const nowMs = this.#clock.now();
-    const known = names.flatMap((name) => this.#peers.get(name) ?? []).filter((peer) => !peer.hasExpired(nowMs));
+    const known = names
+      .flatMap((name) => this.#peers.get(name) ?? [])
+      .filter((peer) => !peer.hasExpired(nowMs));
     const lastHeardMs = Math.max(...known.map(({ heardMs }) => heardMs));
-    const present = known.filter((peer) => lastHeardMs - peer.heardMs <= ABSENT_MS + 2 * peer.responseMsAt(nowMs));
+    const present = known.filter(
+      (peer) => lastHeardMs - peer.heardMs <= ABSENT_MS + 2 * peer.responseMsAt(nowMs),
+    );
     const times = (present.length >= count ? present : known).map((peer) => peer.responseMsAt(nowMs));
-    return times.sort((a, b) => a - b).slice(0, count).at(-1) ?? 0;
+    return (
+      times
+        .sort((a, b) => a - b)
+        .slice(0, count)
+        .at(-1) ?? 0
+    );
   }
 
   #peerOf(name: string): Peer {

@@ -45,6 +45,11 @@ export interface TimeLimit {
    * holds only while a majority is in contact.
    */
   readonly awaitsTransfers?: true | 'ofMajority';
+  /**
+   * For a role that exchanges no messages while it is idle: the response time to assume until the node has measured
+   * one. Estimates then do not expire either.
+   */
+  readonly unmeasuredMs?: number;
   /** Whether the limit doubles each time it expires, until there is a leader. */
   readonly grows?: true;
   /** For a delay that is derived from a setting, such as a random one: the value of that setting. */
@@ -67,7 +72,11 @@ export const ATTEMPT: TimeLimit = { awaits: 'majority', grows: true };
 
 /** The random delay before an election. It separates two candidates if it spans one response time. */
 export function spreadOf(electionSpreadMs: number): TimeLimit {
-  return { awaits: 'majority', settingMs: MARGIN * Math.max(1, electionSpreadMs), maxMs: MARGIN * SPREAD_MS_MAX };
+  return {
+    awaits: 'majority',
+    settingMs: MARGIN * Math.max(1, electionSpreadMs),
+    maxMs: MARGIN * SPREAD_MS_MAX,
+  };
 }
 
 /**
@@ -213,10 +222,11 @@ export class Timeouts {
     return Math.min(MARGIN * (this.times.flushMs + responseMs), maxMs);
   }
 
-  #responseMs({ awaits }: TimeLimit, peer: string | undefined): number {
+  #responseMs({ awaits, unmeasuredMs }: TimeLimit, peer: string | undefined): number {
     const { times } = this;
     if (peer !== undefined) return times.responseMsOf(peer);
     if (awaits === 'leader') return this.slowDisk.toleratedMsOf(this.#leader);
+    if (unmeasuredMs !== undefined) return times.lastResponseMsMax ?? unmeasuredMs;
     if (awaits === 'all') return Math.max(0, ...this.peers().map((other) => times.responseMsOf(other)));
     const voters = this.#voters();
     return times.responseMsOfFastest(Math.floor(voters.length / 2), voters);

@@ -339,3 +339,14 @@ export class CallbackFailedError extends SynodError {
 export function isOutOfMemory(cause: unknown): boolean {
   return isError(cause) && 'code' in cause && cause.code === 'ERR_WORKER_OUT_OF_MEMORY';
 }
+
+/** A warning: messages queue up on the link between two nodes, so the receiver falls behind. */
+export class CongestedLinkError extends SynodError {
+  constructor(node: string, peer: string, roundTripMs: number) {
+    super(
+      'SYNOD_CANNOT_CATCH_UP',
+      `a round trip between the nodes ${node} and ${peer} takes ${Math.round(roundTripMs / 1000)} s, because their link ` +
+        'carries less than the cluster sends. The node behind it cannot catch up until the link is faster or clients write less',
+    );
+  }
+}

@@ -1,6 +1,6 @@
 import { IDLE_MS } from '../../actors/core/idle-watch.ts';
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
-import { RESPONSE, Timeouts, QUORUM, WORK } from '../../actors/core/timeouts.ts';
+import { QUORUM, RESPONSE, Timeouts, WORK } from '../../actors/core/timeouts.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { acceptor } from '../paxos/acceptor/acceptor.ts';

@@ -40,8 +40,8 @@ export class CannotCatchUpError extends SynodError {
   constructor(node: string, bytesMax: number, setting: string) {
     super(
       'SYNOD_CANNOT_CATCH_UP',
-      `node ${node} cannot catch up, because it has fallen more than ${Math.round(bytesMax)} bytes of log behind since its ` +
-        'snapshot began. It needs another snapshot. If this warning repeats, give the node a faster link or disk, ' +
+      `node ${node} cannot catch up, because it has fallen more than ${Math.round(bytesMax)} bytes of log behind after a ` +
+        'snapshot. It needs another one. If this warning repeats, give the node a faster link or disk, ' +
         `reduce the writes until it has caught up, or raise the setting ${setting}`,
     );
   }

@@ -1,4 +1,4 @@
-import { RESEND, type TimeLimits, WORK } from '../../actors/core/timeouts.ts';
+import { RESEND, type TimeLimit, type TimeLimits, WORK } from '../../actors/core/timeouts.ts';
 import { doubledMs } from '../../actors/support/back-off.ts';
 import {
   countMax,
@@ -146,10 +146,13 @@ export const TWO_PHASE_COMMIT_RULE = optionsOf<TwoPhaseCommitSettings>(TWO_PHASE
   orders: RETRY_ORDERS,
 });
 
+/** The first transaction after a start measures the links, and must not abort because they are slow. */
+const VOTE: TimeLimit = { ...WORK, unmeasuredMs: 1500 };
+
 /** The time limits of the roles that both commit protocols have. Every participant votes, so they await all nodes. */
 export const COMMIT_TIME_LIMITS: TimeLimits = {
-  leader: { voteTimeoutMs: WORK, retryMs: { awaits: 'all' } },
-  validator: { voteTimeoutMs: WORK, retryMs: WORK },
+  leader: { voteTimeoutMs: VOTE, retryMs: { awaits: 'all' } },
+  validator: { voteTimeoutMs: VOTE, retryMs: WORK },
   follower: { decisionTimeoutMs: WORK, askAgainMs: WORK },
   participant: { decisionTimeoutMs: RESEND },
   newcomer: { pageMs: WORK },

@@ -48,7 +48,7 @@ export class Backlog {
   /** Returns how long the cluster needs for the backlog, if that is too long for a new operation. Otherwise returns 0. */
   excessiveMs(timeoutMs: number): number {
     const measuredMs = this.#untilMs - this.#sinceMs;
-    if (this.#waitedMs < Math.max(SLOW_MS, timeoutMs / 2) || measuredMs < SLOW_MS) return 0;
+    if (this.#waitedMs < Math.max(SLOW_MS, timeoutMs / 4) || measuredMs < SLOW_MS) return 0;
     const neededMs = (measuredMs * this.#bytes) / this.#answeredBytes;
     return neededMs > TIMEOUT_SHARE * timeoutMs ? neededMs : 0;
   }

@@ -28,17 +28,16 @@ import {
   type Unanswered,
 } from '../errors.ts';
 import { plainInput, refusalIn } from './application-data.ts';
-import { Backoff, Call } from './call.ts';
+import { Backoff, Call, RETRY_MS } from './call.ts';
 import { CallGroup, type CallKind } from './call-group.ts';
 import type { Gateway, GatewayUser } from './gateway.ts';
+import { SendWindow } from './send-window.ts';
 import { SessionEnd } from './session-end.ts';
 
 /** The maximum number of operations in a chunk. */
 const CHUNK_OPERATIONS_MAX = 2048;
 /** The approximate size limit of a chunk. A larger operation gets its own chunk. */
 const CHUNK_BYTES_MAX = 1024 * 1024;
-/** The approximate limit on bytes of operations in flight. A larger operation is sent alone. */
-const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** The time added to the retransmission timeout for each MiB in flight. */
 const EXTRA_MS_PER_MIB = 100;
 
@@ -56,6 +55,8 @@ interface PendingGroup {
   /** The sequence number of the group's first operation. */
   readonly first: number;
   readonly submittedMs: number;
+  /** When the latest copy was sent. */
+  sentMs: number;
   /** The estimated total size of all earlier operations from this client, without those that were given up. */
   startBytes: number;
   /** Set once the calls have timed out or were aborted. The operations are then replaced by placeholders. */
@@ -91,7 +92,10 @@ export class Session implements GatewayUser {
   #acknowledged = 0;
   /** The estimated total size of all operations submitted so far. */
   #bytes = 0;
+  readonly #window = new SendWindow();
   readonly #backoff: Backoff;
+  /** Whether an inquiry has been sent since the retransmission timeout was last reset. */
+  #hasInquired = false;
   #inquiries = 0;
   /** The number of the last inquiry before which operations were sent again. Its reply says nothing about those copies. */
   #outdatedInquiry = 0;
@@ -178,7 +182,7 @@ export class Session implements GatewayUser {
     while (number < end) {
       const chunk = this.#chunkFrom(number, end);
       // The remaining groups are sent when a response frees up the window.
-      if (number > groups.first && endBytesOf(chunk.at(-1)!) - first.startBytes > IN_FLIGHT_BYTES_MAX) break;
+      if (number > groups.first && endBytesOf(chunk.at(-1)!) - first.startBytes > this.#window.bytes) break;
       this.#sendChunk(this.#session, chunk);
       number += chunk.length;
     }
@@ -217,7 +221,7 @@ export class Session implements GatewayUser {
       links.probeIfNeeded(this.#name, target);
       if (this.#bytesInFlight > REPEATED_BYTES_MAX) this.#inquire();
       else this.#resendAll();
-    }
+    } else if (this.#mustInquireEarly(nowMs)) this.#inquire();
     return true;
   }
 
@@ -292,10 +296,18 @@ export class Session implements GatewayUser {
       droppedBytes += group.calls.bytes;
     });
     this.#bytes -= droppedBytes;
+    if (droppedBytes > 0) this.#gateway.backlog.remove(droppedBytes);
+  }
+
+  /** The first inquiry precedes the timeout, so that its reply can keep the client from leaving a busy leader. */
+  #mustInquireEarly(nowMs: number): boolean {
+    if (this.#hasInquired || this.#bytesInFlight <= REPEATED_BYTES_MAX) return false;
+    return this.#backoff.isDue(nowMs, (this.#extraMs - RETRY_MS) / 2);
   }
 
   /** Asks whether the operations in flight are lost. On a slow link, a copy would only delay them. */
   #inquire(): void {
+    this.#hasInquired = true;
     if (this.#inquiries === this.#outdatedInquiry) this.#inquiredEnd = this.#firstUnsent;
     const inquiry: Inquiry = {
       type: 'inquiry',
@@ -339,6 +351,7 @@ export class Session implements GatewayUser {
       claim,
       first: this.#nextOperation,
       submittedMs: nowMs,
+      sentMs: nowMs,
       startBytes: this.#bytes,
       isGivenUp: false,
       answered: 0,
@@ -360,10 +373,10 @@ export class Session implements GatewayUser {
   #chunkFrom(from: number, end: number): readonly PendingGroup[] {
     const chunk = [this.#groups.at(from)!];
     const { first, startBytes } = chunk[0]!;
+    const bytesMax = Math.min(CHUNK_BYTES_MAX, this.#window.bytes / 2);
     for (let number = from + 1; number < end; number++) {
       const group = this.#groups.at(number)!;
-      if (endOf(group) - first > CHUNK_OPERATIONS_MAX || endBytesOf(group) - startBytes > CHUNK_BYTES_MAX)
-        break;
+      if (endOf(group) - first > CHUNK_OPERATIONS_MAX || endBytesOf(group) - startBytes > bytesMax) break;
       chunk.push(group);
     }
     return chunk;
@@ -381,7 +394,11 @@ export class Session implements GatewayUser {
     const parts = chunk.map((group, index) =>
       partOf(group, index === 0 ? answered : 0, this.#isGivenUp(group)),
     );
-    for (const { calls } of chunk) calls.mayTakeEffect = !calls.isWithdrawn;
+    const nowMs = this.#gateway.clock.now();
+    for (const group of chunk) {
+      group.calls.mayTakeEffect = !group.calls.isWithdrawn;
+      group.sentMs = nowMs;
+    }
     const numbers = { session, first: first + answered, acknowledged: this.#acknowledged };
     this.#sendRequest(encodeOperations(numbers, parts), session);
   }
@@ -425,6 +442,9 @@ export class Session implements GatewayUser {
       this.#acknowledged = group.first + group.answered - 1;
       if (group.answered < group.calls.inputs.length) break;
       this.#groups.acknowledge(this.#groups.first);
+      const isFull = this.#groups.nextToSend < this.#groups.next;
+      if (group.isGivenUp) continue;
+      this.#window.noteAnswered(group.calls.bytes, nowMs - group.sentMs, isFull);
       this.#gateway.backlog.noteAnswered(group.calls.bytes, nowMs - group.submittedMs, nowMs);
     }
     // A reply was lost, and later replies arrive so fast that `inFlightMax` could be reached before the next
@@ -436,6 +456,7 @@ export class Session implements GatewayUser {
       this.#fillGap(this.#acknowledged + 1);
     if (this.#acknowledged === before) return;
     this.#confirmedBy = undefined;
+    this.#hasInquired = false;
     this.#backoff.reset(nowMs);
     if (this.#groups.size === 0) this.#noteIdle();
     else if (this.#groups.nextToSend < this.#groups.next) this.#gateway.requestFlush();
@@ -475,8 +496,8 @@ export class Session implements GatewayUser {
 
   #failAll(errorOf: (what: string) => Error): void {
     while (this.#groups.size > 0) {
-      const { calls } = this.#groups.acknowledge(this.#groups.first)!;
-      this.#gateway.backlog.remove(calls.bytes);
+      const { calls, isGivenUp } = this.#groups.acknowledge(this.#groups.first)!;
+      if (!isGivenUp) this.#gateway.backlog.remove(calls.bytes);
       calls.rejectRest(errorOf);
     }
     this.#outdatedInquiry = this.#inquiries;

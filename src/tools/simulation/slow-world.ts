@@ -16,6 +16,8 @@ import type { Goal, SlowWorld, SlowWorldGoals } from './system.ts';
 
 /** The share of the slow worlds in which the links, the disks, or the links of the clients are fast, respectively. */
 const FAST_SHARE = 0.3;
+/** The share of the unhealthy nodes that are also cut off from all other nodes. */
+const ISOLATED_SHARE = 0.4;
 /** Heartbeats need up to a sixth of the slowest link. */
 const BYTES_PER_MS = { min: 60, max: 600 };
 /** The range of the time that a link needs for one value. */
@@ -62,6 +64,10 @@ export async function checkSlowWorld(options: SlowWorldOptions): Promise<void> {
   let healthy: readonly string[] = [];
   await injector.perform('majority', async () => {
     healthy = bareMajorityOf(goals, injector.shuffled(injector.nodes));
+    // The faults may have spared the other nodes, which would then make up for the healthy ones.
+    for (const other of injector.nodes.filter((node) => !healthy.includes(node)))
+      if (injector.random.next() < ISOLATED_SHARE)
+        for (const node of injector.nodes) injector.cut(node, other);
   });
   await injector.healAmong(healthy);
   await slowDown(injector.host, healthy, world);

@@ -28,7 +28,8 @@ for (const protocol of LOGS) {
       await using log = await lagging(protocol);
       const { cluster, finish, pass } = log;
       const stores = [];
-      while (stores.length < CLIENTS[protocol]) stores.push(openKeyValueStore(await finish(cluster.client())));
+      while (stores.length < CLIENTS[protocol])
+        stores.push(openKeyValueStore(await finish(cluster.client())));
       await finish(cluster.restart(2));
       for (let round = 0; round < 700; round++) {
         for (const store of stores) void store.put('round', `${round}`);

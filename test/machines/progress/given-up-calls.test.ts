@@ -35,7 +35,9 @@ for (const protocol of LOGS) {
       const countOf = (code: string) => codes.filter((other) => other === code).length;
       const seconds = (world.clock.now() - startMs) / 1000;
       expect(countOf('ok') / seconds).to.be.above(0.75 * 20);
-      expect(codes.slice(300).filter((code) => code !== 'ok' && code !== 'SYNOD_OVERLOADED')).to.deep.equal([]);
+      expect(codes.slice(300).filter((code) => code !== 'ok' && code !== 'SYNOD_OVERLOADED')).to.deep.equal(
+        [],
+      );
     });
   });
 }

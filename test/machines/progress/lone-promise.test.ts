@@ -4,7 +4,12 @@ import { controlsOf } from './slow-cluster.ts';
 
 describe('a Flexible Paxos leader whose own promise is a quorum', () => {
   it('does not reuse its ballot after a crash that follows its first proposal', async () => {
-    const protocol = defineVariant({ name: 'lone', of: 'paxos', nodes: 3, quorums: { phase1: 1, phase2: 3 } });
+    const protocol = defineVariant({
+      name: 'lone',
+      of: 'paxos',
+      nodes: 3,
+      quorums: { phase1: 1, phase2: 3 },
+    });
     for (const seed of seeds(3, 100)) {
       await using system = protocol.create({
         seed,
@@ -28,7 +33,10 @@ describe('a Flexible Paxos leader whose own promise is a quorum', () => {
       host.changePace('1', { flushMsMax: 40 });
       for (const other of ['1', '2']) await host.link('0', other, false);
       const endMs = host.clock.now() + 3000;
-      const isProposing = () => host.pendingMessages.some(({ to, from, message }) => message.type === 'p2a' && from.startsWith('1/') && to === '2/acceptor');
+      const isProposing = () =>
+        host.pendingMessages.some(
+          ({ to, from, message }) => message.type === 'p2a' && from.startsWith('1/') && to === '2/acceptor',
+        );
       await host.runUntil(() => isProposing() || host.clock.now() > endMs, 4000);
       await pass(1);
       await finish(system.crash('1'));

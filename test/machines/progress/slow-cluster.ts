@@ -13,7 +13,8 @@ export function controlsOf(world: SimulatedHost) {
     finish: <Value>(promise: Promise<Value>, limitMs = 60_000) => world.runWhile(promise, limitMs),
     pass: (ms: number) => world.run(world.clock.now() + ms),
     async delay(roundTripMs: number) {
-      for (const [from, to] of links(world.nodes)) await world.changeLink(from, to, { delayMs: roundTripMs / 2 });
+      for (const [from, to] of links(world.nodes))
+        await world.changeLink(from, to, { delayMs: roundTripMs / 2 });
     },
     throttle(bytesPerMs: number) {
       for (const [from, to] of links([...world.nodes, CLIENTS])) world.throttle(from, to, bytesPerMs);

@@ -33,7 +33,8 @@ for (const protocol of ['raft', 'paxos', '2pc', 'paxos-commit'] as const) {
         const { flushMs, roundTripMs } = nodes[leader!]!.times!;
         expect(flushMs).to.be.within(FLUSH_MS, 2 * FLUSH_MS);
         expect(Object.values(roundTripMs)).to.have.length(2);
-        for (const ms of Object.values(roundTripMs)) expect(ms).to.be.within(ROUND_TRIP_MS, ROUND_TRIP_MS + 20);
+        for (const ms of Object.values(roundTripMs))
+          expect(ms).to.be.within(ROUND_TRIP_MS, ROUND_TRIP_MS + 20);
 
         await finish(cluster.crash(leader!));
         await finish(cluster.restart(leader!));

@@ -113,6 +113,9 @@ export function defineProtocol(definition: ProtocolDefinition): DefinedProtocol 
       definition.slowWorld,
       'undefined, because the protocol assumes timelyMessages',
     );
+  const { healthyNodes = 0 } = definition.slowWorld ?? {};
+  if (healthyNodes > nodes)
+    throw new BadOptionError('slowWorld.healthyNodes', healthyNodes, `at most the largest size, ${nodes}`);
   const faults = faultsOf(definition);
   return {
     name,

@@ -12,7 +12,13 @@ const HIGHER = ballot(5, 'b');
 const RETRY_MS = 60;
 
 function scouting(nodes: readonly string[] = NODES, fromSlot: Slot = 1) {
-  const role = new RoleDriver(scout, 'a/scout/5.a', { ballot: MINE, nodes, fromSlot, retryMs: RETRY_MS, leader: 'a/leader' });
+  const role = new RoleDriver(scout, 'a/scout/5.a', {
+    ballot: MINE,
+    nodes,
+    fromSlot,
+    retryMs: RETRY_MS,
+    leader: 'a/leader',
+  });
   return {
     role,
     p1b: (node: string, number: Ballot, accepted: readonly Pvalue[] = [], floor: Slot = 1) =>

@@ -24,15 +24,18 @@ async function failureOf({ protocol, tuning, patch, instrument }: FixedBug, seed
 
 describe('seeded runs in a slow world find the planted bug:', () => {
   const pins = new Pins<number>('slow-world');
+  const controls = new Map<string, Promise<string | undefined>>();
   for (const bug of PROGRESS_BUGS) {
     it(bug.what, async () => {
       const pin = pins.get(bug.what);
       for (const seed of pinnedFirst(pin === undefined ? [] : [pin], SEEDS_MAX)) {
         const failure = await failureOf(bug, seed);
         if (failure === undefined) continue;
-        expect(failure).to.match(/^liveness|^data is sent once|lost/);
+        expect(failure).to.match(/^liveness|^data is sent once|not transferred|lost/);
         const { patch: _, instrument: __, ...withoutBug } = bug;
-        expect(await failureOf(withoutBug, seed), 'without the bug').to.equal(undefined);
+        const key = JSON.stringify([bug.protocol, bug.tuning, seed]);
+        const control = controls.getOrInsertComputed(key, () => failureOf(withoutBug, seed));
+        expect(await control, 'without the bug').to.equal(undefined);
         pins.update(bug.what, seed);
         return;
       }

@@ -23,7 +23,9 @@ function fixTimers(...texts: readonly string[]): () => Disposable {
   return () =>
     patch(Timeouts.prototype, {
       dueMsOf(this: Timeouts, timer) {
-        return texts.some((text) => timer.event.type.includes(text)) ? timer.dueMs : dueMsOf.call(this, timer);
+        return texts.some((text) => timer.event.type.includes(text))
+          ? timer.dueMs
+          : dueMsOf.call(this, timer);
       },
     });
 }
@@ -51,7 +53,11 @@ export const PROGRESS_BUGS: readonly FixedBug[] = [
   { what: 'a candidacy has a fixed length', protocol: 'raft', patch: fixTimers('candidacyMs') },
   { what: 'a pre-vote has a fixed length', protocol: 'paxos', patch: fixTimers('preVoteMs') },
   { what: 'phase 1 has a fixed length', protocol: 'paxos', patch: fixTimers('scoutingMs') },
-  { what: 'phase 1 of the coordinator has a fixed length', protocol: 'paxos-commit', patch: fixTimers('scoutingMs') },
+  {
+    what: 'phase 1 of the coordinator has a fixed length',
+    protocol: 'paxos-commit',
+    patch: fixTimers('scoutingMs'),
+  },
   { what: 'the wait for a vote has a fixed length', protocol: '2pc', patch: fixTimers('voteTimeoutMs') },
   {
     what: 'one election timeout covers a whole transfer of the lead',

@@ -16,7 +16,8 @@ const { definition } = peers(
   {},
   {
     faults: ['crash', 'partition'],
-    workload: ({ nodes, random, request }) => request(`${random.integer(0, nodes.length - 1)}/peer`, { type: 'go' }),
+    workload: ({ nodes, random, request }) =>
+      request(`${random.integer(0, nodes.length - 1)}/peer`, { type: 'go' }),
   },
 );
 
@@ -33,14 +34,17 @@ describe('a protocol of a user in a slow world', () => {
   });
 
   it('passes if a majority completes its operations', async () => {
-    for (const seed of [1, 2, 3]) expect((await run({ slowWorld: {} }, seed)).faults).to.have.property('slow-world');
+    for (const seed of [1, 2, 3])
+      expect((await run({ slowWorld: {} }, seed)).faults).to.have.property('slow-world');
   });
 
   it('fails if it needs more healthy nodes than it claims', async () => {
     const runAll = async () => {
       for (let seed = 1; seed <= 20; seed++) await run({ slowWorld: { healthyNodes: 1 } }, seed);
     };
-    expect((await rejectionOf(runAll())).message).to.match(/for operations to complete, with the healthy nodes \d, round trips/);
+    expect((await rejectionOf(runAll())).message).to.match(
+      /for operations to complete, with the healthy nodes \d, round trips/,
+    );
   });
 
   it('fails if it sends more bytes for an operation than it claims', async () => {
