@@ -10,7 +10,7 @@ const PATIENCE_MS = { min: 750, max: 48_000 };
 /** A peer that has been silent for longer may be waiting for its own disk. */
 const SILENT_MS_MAX = 250;
 
-const NOBODY: readonly string[] = [];
+const NO_NODES: readonly string[] = [];
 
 /** Detects that a node's disk is much slower than those of a majority, so that the node should not be the leader. */
 export class SlowDisk {
@@ -33,7 +33,7 @@ export class SlowDisk {
   /** The much faster peers, if they are a majority and the disk has been slow for long enough. Otherwise empty. */
   get successors(): readonly string[] {
     const { flushingMs } = this.#times;
-    if (this.#slowMs + this.#uncountedMs(flushingMs) < this.#patienceMs) return NOBODY;
+    if (this.#slowMs + this.#uncountedMs(flushingMs) < this.#patienceMs) return NO_NODES;
     return this.#majorityFasterThan(Math.max(flushingMs, this.#lastFlushMs));
   }
 
@@ -72,13 +72,13 @@ export class SlowDisk {
   }
 
   #majorityFasterThan(flushMs: number): readonly string[] {
-    if (flushMs < SLOW_MS_MIN) return NOBODY;
+    if (flushMs < SLOW_MS_MIN) return NO_NODES;
     const times = this.#times;
     const voters = this.#voters();
     const faster = voters.filter((voter) => {
       const overdueMs = Math.max(0, times.silentMsOf(voter) - SILENT_MS_MAX);
       return SLOW_FACTOR * (times.responseMsOf(voter) + overdueMs) < flushMs;
     });
-    return 2 * faster.length > voters.length ? faster : NOBODY;
+    return 2 * faster.length > voters.length ? faster : NO_NODES;
   }
 }

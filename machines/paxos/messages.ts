@@ -229,7 +229,7 @@ export type LeaderMessage =
   | Resign
   | PeerDown;
 
-/** Tells the leader that its scout has received a page of pvalues, and awaits more. */
+/** Notifies the leader that its scout has received a page of pvalues, and awaits more. */
 export type Scouted = { readonly type: 'scouted' };
 
 /** Sent by a leader to itself, to open slots for the commands collected during this turn. */

@@ -26,7 +26,7 @@ import { type Arguments, type ServerContext, serverOf } from './server-context.t
 export const actions = {
   fetchCommitted: ({ context, event }: Arguments): Effect[] => fetchFrom(context, event.from),
 
-  /** Fetches from the other followers in turn, while the leader keeps reporting that it does not hear this server. */
+  /** Fetches from the other followers in turn, while the leader keeps reporting that this server's replies do not arrive. */
   fetchIfUnheard({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'heartbeat');
     const { log, node, leader, settings, timeouts } = context;

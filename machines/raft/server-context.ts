@@ -110,7 +110,7 @@ export interface ServerContext {
   askedSnapshotMs: number;
   /** The last request for the committed entries after `index`. */
   lastFetch: { readonly peer: Address; readonly index: number; readonly sinceMs: number } | undefined;
-  /** The number of consecutive heartbeats that have said that the leader does not hear this server. */
+  /** The number of consecutive heartbeats that have said that this server's replies do not arrive. */
   unheardRounds: number;
   /** When the replica's digests were last reported to the leader. */
   changesReportedMs: number;

@@ -174,7 +174,7 @@ export const actions = {
   /** Drops queries whose confirmation request or response was lost. Their clients have already retried. */
   expireUnconfirmed({ context }: Pick<ReplicaArguments, 'context'>): void {
     if (context.unconfirmed.size === 0) return;
-    // A confirmation takes up to two round trips, and may wait for the round that is under way.
+    // A confirmation takes up to two round trips, and may wait for the round that is in progress.
     const ageMax = UNCONFIRMED_AGE_MAX + Math.floor((2 * context.timeouts.limitMs(WORK, 0)) / ROUND_MS);
     for (const [ticket, unconfirmed] of context.unconfirmed) {
       unconfirmed.age += 1;
@@ -305,7 +305,7 @@ function respond<M extends Message>(
 
 /**
  * Forwards a request to the leader role on this node, or to the replica on the leader's node. The leader's replica drops
- * the copy of operations that are still under way.
+ * the copy of operations that are still in flight.
  */
 function forward(context: ReplicaContext, request: Request): Effect | undefined {
   const { node, leader, clients, proposed } = context;

@@ -6,7 +6,7 @@ import type { NodeVersions } from './versions/rollout-rules.ts';
 
 /** Proposes a chunk of commands for the log. */
 export type Propose = { readonly type: 'propose'; readonly chunk: Uint8Array; readonly client: Address };
-/** Tells the replica that its {@link Propose} was dropped, because the queue is full or the node no longer leads. */
+/** Notifies the replica that its {@link Propose} was dropped, because the queue is full or the node no longer leads. */
 export type ProposalRefused = Omit<Propose, 'type'> & { readonly type: 'proposalRefused' };
 /** Announces the current leader, if known. */
 export type Leadership = { readonly type: 'leadership'; readonly leader: string | undefined };

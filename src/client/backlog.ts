@@ -1,3 +1,5 @@
+import { OverloadedError } from '../errors.ts';
+
 /** Operations that wait for less than this are no sign of an overload. The cluster's rate is measured for as long. */
 const SLOW_MS = 1000;
 /** Older responses count half once the measurement has lasted this long. */
@@ -19,6 +21,11 @@ export class Backlog {
   #answeredBytes = 0;
   #sinceMs = 0;
   #untilMs = 0;
+
+  /** Whether the last response was so late that {@link refusalOf} may return an error. */
+  get isSlow(): boolean {
+    return this.#waitedMs >= SLOW_MS;
+  }
 
   add(bytes: number): void {
     this.#bytes += bytes;
@@ -45,11 +52,16 @@ export class Backlog {
     this.remove(bytes);
   }
 
-  /** Returns how long the cluster needs for the backlog, if that is too long for a new operation. Otherwise returns 0. */
-  excessiveMs(timeoutMs: number): number {
+  /** Returns the error for a new operation if it would time out behind the backlog. */
+  refusalOf(what: string, timeoutMs: number): OverloadedError | undefined {
     const measuredMs = this.#untilMs - this.#sinceMs;
-    if (this.#waitedMs < Math.max(SLOW_MS, timeoutMs / 4) || measuredMs < SLOW_MS) return 0;
+    if (this.#waitedMs < Math.max(SLOW_MS, timeoutMs / 4) || measuredMs < SLOW_MS) return undefined;
     const neededMs = (measuredMs * this.#bytes) / this.#answeredBytes;
-    return neededMs > TIMEOUT_SHARE * timeoutMs ? neededMs : 0;
+    if (neededMs <= TIMEOUT_SHARE * timeoutMs) return undefined;
+    return new OverloadedError(
+      what,
+      `the cluster needs about ${Math.round(neededMs)} ms for the operations in flight, and timeoutMs is ${timeoutMs}`,
+      'Wait for some to complete, or allow the call more time',
+    );
   }
 }

@@ -168,7 +168,7 @@ export class Client extends BaseClient {
    * `execute` again submits a second operation, unless both calls have the same `options.idempotencyKey`.
    *
    * @throws TimeoutError or NoQuorumError if no response arrives in time. The operation may have been
-   * applied, or a copy that is under way may still be applied, but never after a later operation of this client.
+   * applied, or a copy that is in flight may still be applied, but never after a later operation of this client.
    * @throws GivenUpError if `options.signal` is aborted. If the operation was already sent, it may still be applied.
    * @throws OverloadedError if too many operations are in flight, or if the cluster cannot complete them before this one
    * would time out. The operation was not sent.

@@ -101,7 +101,7 @@ export class Session implements GatewayUser {
   #outdatedInquiry = 0;
   /** For the inquiries since then: the first operation that was unsent when the oldest of them left. */
   #inquiredEnd = 0;
-  /** The node that has reported since the last retry that the oldest operation is under way. */
+  /** The node that has reported since the last retry that the oldest operation is in flight. */
   #confirmedBy: string | undefined;
   #idleWaiters: (() => void)[] = [];
   /** The calls waiting for the session to open. */
@@ -267,13 +267,10 @@ export class Session implements GatewayUser {
 
   /** @throws OverloadedError if the operation would time out behind the earlier ones. */
   #assertRoom(kind: CallKind): void {
-    const neededMs = this.#gateway.backlog.excessiveMs(kind.timeoutMs);
-    if (neededMs === 0 || this.#persists(kind)) return;
-    throw new OverloadedError(
-      describeOperation(kind),
-      `the cluster needs about ${Math.round(neededMs)} ms for the operations in flight, and timeoutMs is ${kind.timeoutMs}`,
-      'Wait for some to complete, or allow the call more time',
-    );
+    const { backlog } = this.#gateway;
+    if (!backlog.isSlow || this.#persists(kind)) return;
+    const refusal = backlog.refusalOf(describeOperation(kind), kind.timeoutMs);
+    if (refusal !== undefined) throw refusal;
   }
 
   #persists({ isPersistent }: CallKind): boolean {

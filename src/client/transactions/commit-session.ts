@@ -14,6 +14,8 @@ export interface PendingCommit {
   readonly call: Call<Committed>;
   /** The latest slot known when the transaction was first sent. */
   fromSlot: number | undefined;
+  /** When the first copy was sent. */
+  firstSentMs: number;
   sentMs: number;
   /** The number of inquiries that the client had sent before the latest copy. Undefined if a copy is due. */
   inquiriesBefore: number | undefined;
@@ -28,6 +30,9 @@ export class CommitSession {
   /** The unanswered commits, including those whose calls have timed out. */
   readonly commits = new RetransmissionWindow<PendingCommit>();
 
+  /** The size of their transactions. */
+  bytes = 0;
+
   readonly latestSlot: LatestSlot;
 
   constructor(number: number, latestSlot: LatestSlot) {
@@ -35,16 +40,23 @@ export class CommitSession {
     this.number = number;
   }
 
-  /** Settles commits with the outcomes that the leader reported. Returns whether any outcome was new. */
-  settle(outcomes: readonly Outcome[]): boolean {
-    let hasProgress = false;
+  add(commit: PendingCommit): void {
+    commit.fromSlot = this.latestSlot.next;
+    this.commits.push(commit);
+    this.bytes += commit.transaction.length;
+  }
+
+  /** Settles commits with the outcomes that the leader reported. Returns the commits whose outcomes were new. */
+  settle(outcomes: readonly Outcome[]): PendingCommit[] {
+    const settled: PendingCommit[] = [];
     for (const outcome of outcomes) {
       const commit = this.commits.acknowledge(outcome[0]);
       if (commit === undefined) continue;
-      hasProgress = true;
+      this.bytes -= commit.transaction.length;
+      settled.push(commit);
       settleWith(commit.call, outcome);
     }
-    return hasProgress;
+    return settled;
   }
 }
 

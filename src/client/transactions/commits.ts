@@ -20,6 +20,7 @@ import {
 } from '../../errors.ts';
 import { Backoff, Call } from '../call.ts';
 import type { Gateway, GatewayUser } from '../gateway.ts';
+import { SendWindow } from '../send-window.ts';
 import { CommitSession, type Committed, LatestSlots, type PendingCommit } from './commit-session.ts';
 
 /** The maximum number of transactions in a message. */
@@ -30,6 +31,7 @@ const BYTES_MAX = 1024 * 1024;
 const LATE_ANSWER_MS = 20;
 /** The `sentMs` of a commit that is due immediately. */
 const NEVER = Number.NEGATIVE_INFINITY;
+const WHAT = 'a commit';
 const NO_BYTES = new Uint8Array();
 
 /** What a client knows about the coordinators of its cluster. */
@@ -70,6 +72,7 @@ export class Commits implements GatewayUser {
   #nonce: string | undefined;
   #nonces = 0;
   #inquiries = 0;
+  readonly #window = new SendWindow();
   readonly #backoff: Backoff;
 
   constructor(
@@ -103,13 +106,24 @@ export class Commits implements GatewayUser {
    * @throws NoLeaderError or OverloadedError if the transaction was not sent and will never be committed.
    */
   commit(transaction: Uint8Array, timeoutMs: number): Promise<Committed> {
-    const call = new Call<Committed>('a commit', this.#gateway.clock.now(), timeoutMs);
-    if (this.inFlight >= this.#inFlightMax)
-      return Promise.reject(new OverloadedError(call.what, this.#inFlightMax));
+    const { backlog, clock } = this.#gateway;
+    const refusal =
+      this.inFlight >= this.#inFlightMax
+        ? new OverloadedError(WHAT, this.#inFlightMax)
+        : backlog.refusalOf(WHAT, timeoutMs);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    const startMs = clock.now();
+    backlog.add(transaction.length);
+    const call = new Call<Committed>(WHAT, startMs, timeoutMs, () => {
+      const nowMs = clock.now();
+      if (nowMs - startMs < timeoutMs) backlog.noteAnswered(transaction.length, nowMs - startMs, nowMs);
+      else backlog.remove(transaction.length);
+    });
     this.#waiting.push({
       transaction,
       call,
       fromSlot: undefined,
+      firstSentMs: NEVER,
       sentMs: NEVER,
       inquiriesBefore: undefined,
     });
@@ -134,12 +148,15 @@ export class Commits implements GatewayUser {
       return;
     }
     const from = session.commits.next;
+    const nowMs = this.#gateway.clock.now();
     for (const commit of this.#waiting) {
-      commit.fromSlot = session.latestSlot.next;
-      session.commits.push(commit);
+      // The remaining commits are sent when an outcome frees up the window.
+      if (session.bytes > 0 && session.bytes + commit.transaction.length > this.#window.bytes) break;
+      commit.firstSentMs = nowMs;
+      session.add(commit);
     }
-    this.#waiting = [];
-    this.#sendDue(session, this.#gateway.clock.now(), from);
+    this.#waiting.splice(0, session.commits.next - from);
+    this.#sendDue(session, nowMs, from);
   }
 
   receive(message: Message, node: string): void {
@@ -230,12 +247,22 @@ export class Commits implements GatewayUser {
   #noteOutcomes({ session: number, outcomes, nextSlot, isOver }: Outcomes): void {
     const session = this.#sessions.find((other) => other.number === number);
     session?.latestSlot.note(nextSlot);
-    if (session?.settle(outcomes)) this.#backoff.reset(this.#gateway.clock.now());
+    this.#noteSettled(session?.settle(outcomes) ?? []);
     // A leader that does not know the session has restarted, even if this client has not been notified yet.
     const hasEnded = isOver === true || outcomes.some((outcome) => outcome[1] === 'unknown');
     if (session === undefined || session !== this.#session || !hasEnded) return;
     this.#abandonSession();
     this.#gateway.requestFlush();
+  }
+
+  #noteSettled(commits: readonly PendingCommit[]): void {
+    if (commits.length === 0) return;
+    const nowMs = this.#gateway.clock.now();
+    const isFull = this.#waiting.length > 0;
+    for (const { transaction, firstSentMs } of commits)
+      this.#window.noteAnswered(transaction.length, nowMs - firstSentMs, isFull);
+    this.#backoff.reset(nowMs);
+    if (isFull) this.#gateway.requestFlush();
   }
 
   #noteMissing({ session: id, inquiry, numbers }: Missing): void {
@@ -283,7 +310,7 @@ export class Commits implements GatewayUser {
     return hasSent;
   }
 
-  /** An inquiry takes the place of large transactions that may be under way, because copies would fill a slow link. */
+  /** An inquiry takes the place of large transactions that may be in flight, because copies would fill a slow link. */
   #send({ number, commits }: CommitSession, first: number, due: readonly PendingCommit[]): void {
     const { fromSlot, inquiriesBefore } = due[0]!;
     const transactions = due.map(({ transaction }) => transaction);

@@ -2,9 +2,10 @@ import type { Random } from '../../../actors/core/world.ts';
 import { chatOperation, chatroom } from '../../applications/chatroom/application.ts';
 import { type KeyValueStore, openKeyValueStore } from '../../applications/key-value-store/client.ts';
 import type { Client } from '../../client/client.ts';
-import { NoQuorumError, SessionExpiredError, TimeoutError } from '../../errors.ts';
+import { NoQuorumError, OverloadedError, SessionExpiredError, TimeoutError } from '../../errors.ts';
 import type { Process } from '../../tools/checks/history.ts';
 import type { Ending, HistoryRecorder, Value } from '../../tools/checks/index.ts';
+import { LONG_TIMEOUT_MS } from '../../tools/simulation/experiment-defaults.ts';
 import { pick } from '../../tools/simulation/pick.ts';
 import { ClientLoop } from '../shared/client-loop.ts';
 import type { Author } from './invariants/exactly-once-in-order.ts';
@@ -217,6 +218,7 @@ export class Workload extends ClientLoop {
       return await result;
     } catch (error) {
       if (error instanceof TimeoutError || error instanceof NoQuorumError) return UNKNOWN;
+      if (error instanceof OverloadedError && this.#options.timeoutMs < LONG_TIMEOUT_MS) return UNKNOWN;
       if (error instanceof SessionExpiredError && this.#hasOutlivedRestore) return UNKNOWN;
       throw error;
     }

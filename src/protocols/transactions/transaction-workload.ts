@@ -2,7 +2,13 @@ import type { Random } from '../../../actors/core/world.ts';
 import type { Value, Write } from '../../../machines/two-phase-commit/transaction.ts';
 import { AbortedError } from '../../client/transactions/aborted-error.ts';
 import type { TransactionClient } from '../../client/transactions/transaction-client.ts';
-import { NoFollowerError, NoLeaderError, TimeoutError, UnknownOutcomeError } from '../../errors.ts';
+import {
+  NoFollowerError,
+  NoLeaderError,
+  OverloadedError,
+  TimeoutError,
+  UnknownOutcomeError,
+} from '../../errors.ts';
 import { pick } from '../../tools/simulation/pick.ts';
 import { ClientLoop } from '../shared/client-loop.ts';
 import type { ClientRecords } from './client-records.ts';
@@ -205,6 +211,7 @@ async function outcomeOf(
     return await outcome;
   } catch (error) {
     if (error instanceof AbortedError || error instanceof NoLeaderError) return 'aborted';
+    if (error instanceof OverloadedError) return 'aborted';
     if (error instanceof UnknownOutcomeError) return 'unknown';
     if (error instanceof TimeoutError) return undefined;
     throw error;

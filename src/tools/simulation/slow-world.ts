@@ -7,6 +7,7 @@
 import { CLIENTS } from '../../../actors/core/host.ts';
 import type { SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
+import { REPEATED_BYTES_MAX } from '../../../machines/shared/probes.ts';
 import { bareMajorityOf } from './bare-majority.ts';
 import { faultThatExcludes } from './draw.ts';
 import type { FaultInjector } from './fault-injector.ts';
@@ -22,6 +23,8 @@ const ISOLATED_SHARE = 0.4;
 const BYTES_PER_MS = { min: 60, max: 600 };
 /** The range of the time that a link needs for one value. */
 const VALUE_MS = { min: 10, max: 100 };
+/** The protocols simply repeat a smaller value. */
+const VALUE_BYTES_MIN = REPEATED_BYTES_MAX + 1;
 /** Each goal may take this many steps, in addition to the recovery time limit. */
 const STEPS_MAX = 60;
 
@@ -49,7 +52,10 @@ export function slowWorldOf(seed: number, faults: Strengths): SlowWorld | undefi
     clientRoundTripMs: random.next() < FAST_SHARE ? 0 : roundTripMs,
     flushMs: Math.max(1, upTo(roundTripMsMax / 2)),
     bytesPerMs,
-    valueBytes: Math.round(bytesPerMs * drawMagnitude(random, VALUE_MS.min, VALUE_MS.max)),
+    valueBytes: Math.max(
+      VALUE_BYTES_MIN,
+      Math.round(bytesPerMs * drawMagnitude(random, VALUE_MS.min, VALUE_MS.max)),
+    ),
   };
 }
 

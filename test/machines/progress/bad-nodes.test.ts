@@ -62,6 +62,28 @@ for (const protocol of LOGS) {
       expect(await log.finish(log.store.get('key', { consistency: 'stale', node }))).to.equal('100');
     });
 
+    it('replaces a leader that hears only a slow minority', async () => {
+      await using log = await startLog(protocol, { nodes: 5 });
+      const leader = await log.leader();
+      const [slow, ...others] = log.world.nodes.filter((node) => node !== String(leader));
+      log.world.throttle(String(leader), slow!, 100);
+      for (let count = 0; count < 20; count++) await log.finish(log.store.put('key', 'x'.repeat(50_000)));
+      await log.pass(3000);
+      for (const other of others) log.world.linkOneWay(other, String(leader), false);
+      await log.finish(log.store.put('key', 'value'), 2000);
+    });
+
+    it('warns if the link to a node stays congested', async () => {
+      await using log = await startLog(protocol, { settings: { heartbeatMs: 60 } });
+      for (const other of ['0', '1']) log.world.throttle(other, '2', 100);
+      while (log.warnings.length === 0 && log.world.clock.now() < 60_000) {
+        await log.finish(log.store.put('key', 'x'.repeat(300_000)));
+        await log.pass(1000);
+      }
+      expect(log.warnings[0]).to.include({ code: 'SYNOD_CANNOT_CATCH_UP' });
+      expect(log.warnings[0]!.message).to.match(/nodes (. and 2|2 and .) takes \d+ s/);
+    });
+
     it('repairs one node after the other without a restart in between', async () => {
       await using log = await startLog(protocol);
       const { cluster, store, finish } = log;

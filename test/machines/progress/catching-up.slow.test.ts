@@ -5,7 +5,7 @@ import { LOGS, startLog } from './slow-cluster.ts';
 /** Each write gets its own position in the log, and a node that has missed a few values needs a snapshot. */
 const SETTINGS = {
   raft: { slotBytesMax: 1, logKeptBytes: 1000, writeBehindMs: 50 },
-  paxos: { slotBytesMax: 1, decisionBytesMax: 4_000_000, writeBehindMs: 50 },
+  paxos: { slotBytesMax: 1, decisionBytesMax: 4_000_000, logCacheBytes: 4_000_000, writeBehindMs: 50 },
 };
 const SMALL_TAIL = { raft: { logBytesMax: 1_000_000 }, paxos: { decisionBytesMax: 1_000_000 } };
 /** The Raft log keeps almost nothing here, but the Paxos acceptors keep 6,144 slots. */

@@ -1,5 +1,7 @@
 import { expect } from 'chai';
-import { LOGS, outcomeOf, startLog } from './slow-cluster.ts';
+import { createSimulatedCluster } from 'synod/simulation';
+import type { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts';
+import { controlsOf, LOGS, outcomeOf, startLog } from './slow-cluster.ts';
 
 const VALUE = 'x'.repeat(10_000);
 
@@ -19,25 +21,50 @@ for (const protocol of LOGS) {
       expect(await finish(store.get('0'))).to.equal(undefined);
       expect(log.client.inFlight).to.equal(0);
     });
-
-    it('gets the rate of saturated links, and a quick refusal of the excess', async () => {
-      await using log = await startLog(protocol);
-      const { world, store, finish, pass } = log;
-      // The links carry 20 values per second, and the client offers 50.
-      log.throttle(200);
-      const outcomes: Promise<string>[] = [];
-      const startMs = world.clock.now();
-      for (let count = 0; count < 600; count++) {
-        outcomes.push(outcomeOf(store.put('key', VALUE, { timeoutMs: 4000 })));
-        await pass(20);
-      }
-      const codes = await finish(Promise.all(outcomes));
-      const countOf = (code: string) => codes.filter((other) => other === code).length;
-      const seconds = (world.clock.now() - startMs) / 1000;
-      expect(countOf('ok') / seconds).to.be.above(0.75 * 20);
-      expect(codes.slice(300).filter((code) => code !== 'ok' && code !== 'SYNOD_OVERLOADED')).to.deep.equal(
-        [],
-      );
-    });
   });
 }
+
+/** Offers three times what the links between the nodes carry, and checks the outcomes. */
+async function overload(
+  world: SimulatedHost,
+  put: (value: string, key: string) => Promise<unknown>,
+): Promise<void> {
+  const { finish, pass, throttle, countBytes } = controlsOf(world);
+  const value = 'x'.repeat(100_000);
+  throttle(200);
+  for (const node of world.nodes) world.throttle('clients', node, 0);
+  const sent = countBytes('clients');
+  const outcomes: Promise<string>[] = [];
+  const startMs = world.clock.now();
+  for (let count = 0; count < 120; count++) {
+    outcomes.push(outcomeOf(put(value, `${count % 30}`)));
+    await pass(166);
+  }
+  const codes = await finish(Promise.all(outcomes));
+  const countOf = (code: string) => codes.filter((other) => other === code).length;
+  const seconds = (world.clock.now() - startMs) / 1000;
+  expect(countOf('ok') / seconds).to.be.above(0.85 * 2);
+  expect(sent.bytes).to.be.below(1.1 * (countOf('ok') + countOf('SYNOD_TIMEOUT')) * value.length);
+  // The rate is an estimate, so a few accepted calls time out.
+  expect(countOf('ok') + countOf('SYNOD_OVERLOADED')).to.be.above(0.9 * codes.length);
+}
+
+describe('a saturated cluster works at the rate of its links, and refuses the excess quickly:', () => {
+  for (const protocol of LOGS) {
+    it(protocol, async () => {
+      await using log = await startLog(protocol);
+      await overload(log.world, (value, key) => log.store.put(key, value));
+    });
+  }
+
+  for (const coordinator of ['single', 'replicated'] as const) {
+    it(`2pc with a ${coordinator} coordinator`, async () => {
+      const { cluster, world } = createSimulatedCluster({ protocol: '2pc', coordinator, nodes: 3, seed: 1 });
+      const { finish } = controlsOf(world);
+      await finish(cluster.start());
+      const client = await finish(cluster.client());
+      await overload(world, (value, key) => client.put(key, value));
+      await finish(cluster.close());
+    });
+  }
+});

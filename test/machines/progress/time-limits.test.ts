@@ -61,6 +61,31 @@ for (const protocol of LOGS) {
       await finish(store.put('key', 'fast'), 1000);
     });
 
+    it('do not keep the time of a flush that was slow long ago', async () => {
+      await using log = await startLog(protocol, { skipIdle: false, settings: { heartbeatMs: 60 } });
+      const { world, store, finish } = log;
+      world.changePace('1', { flushMsMax: 3000 });
+      await finish(store.put('key', 'slow'));
+      world.changePace('1', { flushMsMax: 1 });
+      await log.pass(15_000);
+      world.pause('0', 5000);
+      await finish(store.put('key', 'fast'), 1000);
+    });
+
+    it('of a client shrink again after slow responses', async () => {
+      await using log = await startLog(protocol, { settings: { heartbeatMs: 60 } });
+      const { world, store, finish } = log;
+      for (const node of world.nodes) await world.changeLink(node, 'clients', { delayMs: 3000 });
+      for (const value of ['one', 'two']) await finish(store.put('key', value));
+      world.mendLinks();
+      for (let count = 0; count < 10; count++) {
+        await log.pass(500);
+        await finish(store.put('key', 'fast'));
+      }
+      world.pause('0', 5000);
+      await finish(store.put('key', 'last'), 1000);
+    });
+
     it('let a write succeed within 2 s after a partition of an hour', async () => {
       await using log = await startLog(protocol);
       log.connect(false);
@@ -81,3 +106,17 @@ for (const protocol of LOGS) {
     });
   });
 }
+
+describe('two-phase commit on links that are slower than `voteTimeoutMs`', () => {
+  it('commits its first transaction, and one after an idle minute', async () => {
+    const { cluster, world } = createSimulatedCluster({ protocol: '2pc', nodes: 3, seed: 1 });
+    const { finish, delay, pass } = controlsOf(world);
+    await delay(1500);
+    await finish(cluster.start());
+    const client = await finish(cluster.client());
+    expect(await finish(client.put('key', 'first'))).to.equal('committed');
+    await pass(60_000);
+    expect(await finish(client.put('key', 'second'))).to.equal('committed');
+    await finish(cluster.close());
+  });
+});

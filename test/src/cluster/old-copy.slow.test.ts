@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, openKeyValueStore } from 'synod';
+import { temporaryFolder } from '../../../src/support/temporary-folder.ts';
 import { errorCode } from '../../errors.ts';
 import { steady } from '../../steady-coordinator.ts';
+import { until } from '../../until.ts';
 
 describe('a node whose folder is replaced with an old copy', () => {
   let folder = '';
@@ -93,4 +95,24 @@ describe('a node whose folder is replaced with an old copy', () => {
     await putIn('newer');
     expect(ended).to.deep.equal([[1, 'SYNOD_OLD_COPY']]);
   });
+});
+
+describe('a cluster whose nodes lose their folders one after the other', () => {
+  for (const protocol of ['paxos', 'raft'] as const) {
+    it(`repairs the second node while the first keeps running: ${protocol}`, async () => {
+      await using folder = await temporaryFolder();
+      const options = { protocol, nodes: 3, application: kv, dataDir: folder.path, onWarning: () => {} };
+      await using cluster = await createCluster(options);
+      const store = openKeyValueStore(await cluster.client());
+      await store.put('colour', 'kept');
+      for (const node of [0, 1]) {
+        await cluster.crash(node);
+        rmSync(join(folder.path, `${node}`), { recursive: true });
+        await cluster.restart(node);
+        await until(async () => (await cluster.report(node))?.leader.hasVote === true);
+        await cluster.settled();
+        expect(await store.get('colour', { consistency: 'stale', node })).to.equal('kept');
+      }
+    });
+  }
 });

@@ -53,3 +53,29 @@ describe('an idle FrameSocket', () => {
     ]);
   });
 });
+
+describe('a FrameSocket that receives a frame slowly', () => {
+  it('reports the progress until the frame is complete', async () => {
+    const clock = new VirtualClock();
+    const [sending, receiving] = [new PassThrough(), new PassThrough()];
+    const written: Buffer[] = [];
+    sending.write = ((piece: Buffer) => written.push(Buffer.from(piece)) > 0) as typeof sending.write;
+    const sender = new FrameSocket(sending, clock, 1000, { frame: () => {}, closed: () => {} });
+    sender.send(new Uint8Array(396));
+    sender.flush();
+    const bytes = Buffer.concat(written);
+    const events: string[] = [];
+    new FrameSocket(receiving, clock, 1000, {
+      frame: () => events.push('frame'),
+      arriving: () => events.push('arriving'),
+      closed: () => {},
+    }).trust();
+    for (let offset = 0; offset < bytes.length; offset += 100) {
+      receiving.push(bytes.subarray(offset, offset + 100));
+      await turn();
+      clock.after(60, () => {});
+      clock.step();
+    }
+    expect(events).to.deep.equal(['arriving', 'arriving', 'frame']);
+  });
+});

@@ -56,13 +56,22 @@ describe('TransactionClient commits', () => {
     expect(stage.commits()[0]).to.include({ first: 5, below: 4 });
   });
 
-  it('are split across messages when they are large', async () => {
+  it('wait for room in a window that grows, and are split across messages when they are large', async () => {
     const stage = await opened();
-    for (const key of ['a', 'b', 'c']) void stage.client.put(key, 'x'.repeat(600_000));
-    await stage.pass();
-    expect(stage.commits().map(({ first, transactions }) => [first, transactions.length])).to.deep.equal([
-      [1, 2],
-      [3, 1],
+    for (let key = 0; key < 7; key++) void stage.client.put(`${key}`, 'x'.repeat(600_000));
+    const sent = async () => {
+      await stage.pass();
+      return stage.commits().map(({ first, transactions }) => [first, transactions.length]);
+    };
+    expect(await sent()).to.deep.equal([[1, 1]]);
+    await stage.sendOutcomes(7, committed(1));
+    expect(await sent()).to.deep.equal([[2, 1]]);
+    await stage.sendOutcomes(7, committed(2));
+    expect(await sent()).to.deep.equal([[3, 2]]);
+    await stage.sendOutcomes(7, committed(3), committed(4));
+    expect(await sent()).to.deep.equal([
+      [5, 2],
+      [7, 1],
     ]);
   });
 

@@ -208,11 +208,11 @@ describe('Transaction', () => {
   }
 
   it('accepts keys and values of exactly the maximum size', async () => {
-    const { stage, client } = await opened();
-    const key = 'é'.repeat(KEY_BYTES_MAX / 2);
-    void client.put(key, 'é'.repeat(VALUE_BYTES_MAX / 2));
-    void client.put(key, new Uint8Array(VALUE_BYTES_MAX));
-    expect(await submitted(stage)).to.have.length(2);
+    for (const value of ['é'.repeat(VALUE_BYTES_MAX / 2), new Uint8Array(VALUE_BYTES_MAX)]) {
+      const { stage, client } = await opened();
+      void client.put('é'.repeat(KEY_BYTES_MAX / 2), value);
+      expect(await submitted(stage)).to.have.length(1);
+    }
   });
 
   it('stays open and sends nothing if it is too large to commit', async () => {

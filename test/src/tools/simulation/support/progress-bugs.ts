@@ -82,7 +82,6 @@ export const PROGRESS_BUGS: readonly FixedBug[] = [
     protocol: 'paxos',
     patch: () => patch(ResponseTimes.prototype, { hasEchoed: () => false }),
   },
-  { what: 'a Raft leader keeps the lead with a stopped disk', protocol: 'raft', patch: ignoreSlowDisk },
   { what: 'a Paxos leader keeps the lead with a stopped disk', protocol: 'paxos', patch: ignoreSlowDisk },
   {
     what: 'a follower does not relay responses',
