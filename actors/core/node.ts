@@ -547,9 +547,9 @@ export class Node {
           this.#bytes +=
             ('packed' in write ? write.packed : 'value' in write ? write.value : undefined)?.length ?? 0;
         const timeouts = this.#timeouts;
-        timeouts?.times.beginFlush();
+        timeouts?.beginFlush();
         this.#commit(this.#world.journal, writes, () => {
-          timeouts?.slowDisk.noteFlush(timeouts.times.endFlush());
+          timeouts?.endFlush();
           this.#world.turnStep?.('durable');
           flushed();
           if (this.#turnPostponed || !this.#mailbox.isEmpty) this.#requestTurn();

@@ -86,7 +86,7 @@ export function spreadOf(electionSpreadMs: number): TimeLimit {
 export type TimeLimits = Readonly<Record<string, Readonly<Record<string, TimeLimit>>>>;
 
 export interface TimeoutsOptions {
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Pick<Clock, 'now' | 'busyMs'>;
   readonly delays?: TimeLimits;
   /** Returns the nodes that exchange messages with this node, and this node itself. */
   readonly peers?: () => readonly string[];
@@ -151,6 +151,16 @@ export class Timeouts {
       this.#extensionMs = extensionMs;
       this.#untilMs = untilMs;
     }
+  }
+
+  /** Notes the start of a transaction of the journal. Transactions end in the same order. */
+  beginFlush(): void {
+    this.times.beginFlush();
+    this.slowDisk.beginFlush();
+  }
+
+  endFlush(): void {
+    this.slowDisk.endFlush(this.times.endFlush());
   }
 
   /** Names the node that leads, or that this node has voted for. Resets the limits that have grown. */

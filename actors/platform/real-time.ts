@@ -64,14 +64,22 @@ export function usageOf(thread: Worker): {
   readonly active: number;
   readonly processMs: number;
 } {
-  // Bun does not measure event loops, and prints a stack trace when asked. All time counts as idle there, so
-  // that a waiting thread is never mistaken for a hung one.
-  const { idle, active } =
-    process.versions.bun === undefined
-      ? thread.performance.eventLoopUtilization()
-      : { idle: performance.now(), active: 0 };
+  const { idle, active } = loopUsageOf(thread.performance);
   const { user, system } = process.cpuUsage();
   return { idle, active, processMs: (user + system) / 1000 };
+}
+
+/** Implements `Clock.busyMs` for this thread. */
+export function threadBusyMs(): number {
+  return loopUsageOf(performance).active;
+}
+
+function loopUsageOf(measured: Worker['performance']): { readonly idle: number; readonly active: number } {
+  // Bun does not measure event loops, and prints a stack trace when asked. All time counts as idle there, so
+  // that a waiting thread is never mistaken for a hung one.
+  return process.versions.bun === undefined
+    ? measured.eventLoopUtilization()
+    : { idle: performance.now(), active: 0 };
 }
 
 /** Returns an unpredictable seed. */

@@ -77,6 +77,8 @@ export class SimulatedNode implements World {
   #interruption: { readonly step: TurnStep; left: number } | undefined;
   /** The end of the current pause in microseconds. */
   #pausedUntil = 0;
+  /** The total length of the work that has been declared, in microseconds. */
+  #worked = 0;
   /** When the work so far will be done, in microseconds. The node's clock is already there, and its events wait. */
   #workedUntil = 0;
   #running = false;
@@ -100,11 +102,13 @@ export class SimulatedNode implements World {
         }),
       after: (ms, run) =>
         clock.after(this.#aheadMs + ms / clockRate, this.#whileAlive(run, { event: 'timer', node: name })),
+      busyMs: () => (this.#worked - Math.max(0, this.#workedUntil - clock.nowMicroseconds)) / 1000,
       noteWork: (units) => {
         const { workMs = 0 } = options.pace();
         if (workMs === 0) return;
-        this.#workedUntil =
-          Math.max(this.#workedUntil, clock.nowMicroseconds) + Math.round(1000 * units * workMs);
+        const work = Math.round(1000 * units * workMs);
+        this.#worked += work;
+        this.#workedUntil = Math.max(this.#workedUntil, clock.nowMicroseconds) + work;
         this.#pausedUntil = Math.max(this.#pausedUntil, this.#workedUntil);
       },
     };

@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../../core/world.ts';
-import { realClock } from '../../../platform/real-time.ts';
+import { realClock, threadBusyMs } from '../../../platform/real-time.ts';
 import { WallAlarms } from '../wall-alarms.ts';
 import type { PausableTime } from './pausable-time.ts';
 
@@ -21,6 +21,10 @@ export class NodeClock implements Clock {
 
   now(): number {
     return this.#time.now();
+  }
+
+  busyMs(): number {
+    return threadBusyMs();
   }
 
   soon(run: () => void): void {

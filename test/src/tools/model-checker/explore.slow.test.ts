@@ -85,7 +85,7 @@ function counterexampleOf({ found }: Explored) {
 describe('exhaustive exploration of a model', () => {
   it('explores a tiny world completely and finds a fixed number of states', async () => {
     const explored = await exploreSmallWorld(TINY);
-    expect(explored).to.include({ isWhole: true, found: undefined, states: 1427 });
+    expect(explored).to.include({ isWhole: true, found: undefined, states: 1355 });
   });
 
   it('reaches the same states with more events when partial-order reduction is off', async () => {
