@@ -286,6 +286,7 @@ export class FaultInjector implements Injector {
   async restart(name: string): Promise<void> {
     const { system, runner, crashStop } = this.#options;
     if (!this.nodes.includes(name) || crashStop !== undefined) return;
+    if (!this.host.running.includes(name) && this.host.memoryOf(name) === 'lost') await this.#flushRepairs();
     const restarted = system.restart(name).catch((error: unknown) => {
       // The node may have been removed in the meantime.
       if (this.nodes.includes(name)) throw error;
@@ -391,6 +392,16 @@ export class FaultInjector implements Injector {
 
   #isFlushing(name: string): boolean {
     return this.nodes.includes(name) && this.host.isFlushing(name);
+  }
+
+  /** The host lets only a minority start without files, and a node that was just repaired may not have them on disk yet. */
+  async #flushRepairs(): Promise<void> {
+    if (this.#isVolatile) return;
+    for (const name of this.host.running) {
+      const isUnflushed = () => this.#isFlushing(name) && this.host.memoryOf(name) === 'lost';
+      for (let steps = 0; steps < FLUSH_STEPS_MAX && isUnflushed(); steps++)
+        await this.#options.runner.step();
+    }
   }
 
   async #crashAndRestart(name: string): Promise<void> {

@@ -1,13 +1,11 @@
 import { expect } from 'chai';
 import { SIMULATED_PROTOCOLS } from '../../../../../src/protocols/index.ts';
-import { FAULT_NAMES } from '../../../../../src/tools/simulation/faults/index.ts';
 import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import { Pins, pinnedFirst } from '../../../../pinned-seeds.ts';
-import type { FixedBug } from '../support/fixed-bugs/fixed-bug.ts';
+import { type FixedBug, only } from '../support/fixed-bugs/fixed-bug.ts';
 import { PROGRESS_BUGS } from '../support/progress-bugs.ts';
 
 const SEEDS_MAX = 60;
-const ONLY_SLOW = { ...Object.fromEntries(FAULT_NAMES.map((name) => [name, 0])), 'slow-world': 1000 };
 
 /** Returns the message of the violation that a seed finds, if any. */
 async function failureOf({ protocol, tuning, patch, instrument }: FixedBug, seed: number) {
@@ -16,7 +14,7 @@ async function failureOf({ protocol, tuning, patch, instrument }: FixedBug, seed
     protocol: SIMULATED_PROTOCOLS[protocol],
     seed,
     nodes: 3,
-    faults: { ...ONLY_SLOW, ...tuning?.faults },
+    faults: only({ 'slow-world': 1000, ...tuning?.faults }),
     instruments: instrument === undefined ? [] : [instrument],
   });
   return failure?.message;

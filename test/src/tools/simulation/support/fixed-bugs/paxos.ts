@@ -6,7 +6,7 @@ import {
   replaceAction,
   replaceGuard,
 } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
-import type { FixedBug } from './fixed-bug.ts';
+import { type FixedBug, only } from './fixed-bug.ts';
 
 export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
   {
@@ -64,6 +64,11 @@ export const FIXED_PAXOS_BUGS: readonly FixedBug[] = [
   {
     what: 'a replica does not apply the slots that it has learned during an abandoned snapshot transfer',
     protocol: 'paxos',
+    tuning: {
+      nodes: 3,
+      faults: only({ loss: 0.2, crash: 2, partition: 2 }),
+      settings: { snapshotIdleMs: 30, decisionBytesMax: 0, catchUpBytesMax: 1, writeBehindMs: 5 },
+    },
     instrument: forPaxos((program) => {
       replaceAction(program, 'replica', 'applyDecided', (args, original) =>
         args.event.type.startsWith('xstate.after.retryMs') ? [] : original(args),

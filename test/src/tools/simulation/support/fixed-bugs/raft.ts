@@ -4,10 +4,19 @@ import type { HeartbeatReply } from '../../../../../../machines/raft/messages.ts
 import { memberField } from '../../../../../../machines/raft/server-context.ts';
 import { forRaft } from '../../../../../../src/protocols/shared/instruments.ts';
 import {
+  type OpenProgram,
   replaceAction,
   replaceGuard,
 } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
-import type { FixedBug } from './fixed-bug.ts';
+import { type FixedBug, only } from './fixed-bug.ts';
+
+/** Lets a server install a snapshot although it holds the entries, so that it can become the leader meanwhile. */
+function installNeedlessSnapshots(program: OpenProgram): void {
+  replaceAction(program, 'server', 'answerFetch', ({ context, event }, original) =>
+    original({ context, event: { ...event, last: event.previous } }),
+  );
+  replaceGuard(program, 'replica', 'makesSnapshotNeedless', () => false);
+}
 
 export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
   {
@@ -56,18 +65,20 @@ export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
   {
     what: 'a leader takes the index of a snapshot as its commit index',
     protocol: 'raft',
-    instrument: forRaft((program) =>
+    instrument: forRaft((program) => {
+      installNeedlessSnapshots(program);
       replaceGuard(
         program,
         'server',
         'replacesLog',
         (args, original) => args.context.leader !== program.node && original(args),
-      ),
-    ),
+      );
+    }),
   },
   {
     what: "a follower takes a peer's commit index for that of its leader",
     protocol: 'raft',
+    tuning: { nodes: 3, faults: only({ cut: 2, loss: 0.2 }), settings: { snapshotIdleMs: 30 } },
     instrument: forRaft((program) =>
       replaceAction(program, 'server', 'appendFetched', (args, original) => {
         const { context, event } = args;
@@ -80,6 +91,7 @@ export const FIXED_RAFT_BUGS: readonly FixedBug[] = [
   {
     what: 'a leader reports a removal that is not on its disk',
     protocol: 'raft',
+    tuning: { nodes: 2, faults: only({ members: 1, 'slow-disk': 200, cut: 1 }) },
     instrument: forRaft((program) => {
       for (const answer of ['grantPreVote', 'denyPreVote'])
         replaceAction(program, 'server', answer, (args, original) => {

@@ -7,6 +7,7 @@ import {
 import { SessionTable } from '../../../../../../machines/replication/sessions/session-table.ts';
 import { clearGeneration } from '../../../../../../machines/replication/snapshots/snapshot-install.ts';
 import { Gateway } from '../../../../../../src/client/gateway.ts';
+import { NodeLinks } from '../../../../../../src/client/node-links.ts';
 import { Session } from '../../../../../../src/client/session.ts';
 import { forReplicas } from '../../../../../../src/protocols/shared/instruments.ts';
 import { replaceGuard } from '../../../../../../src/tools/simulation/watch/instrumented-program.ts';
@@ -60,6 +61,9 @@ function ignoreSessionOffset(): Disposable {
 function renameRetriedOpen(): Disposable {
   const { send } = Gateway.prototype;
   const { receive } = Session.prototype;
+  const { extraMs } = NodeLinks.prototype;
+  // A client that waits for as long as it has measured would hide the bug.
+  NodeLinks.prototype.extraMs = () => 0;
   const latest = new Map<string, string>();
   let count = 0;
   Gateway.prototype.send = function (user, node, message, role) {
@@ -85,6 +89,7 @@ function renameRetriedOpen(): Disposable {
     [Symbol.dispose]() {
       Object.assign(Gateway.prototype, { send });
       Object.assign(Session.prototype, { receive });
+      Object.assign(NodeLinks.prototype, { extraMs });
     },
   };
 }
