@@ -113,6 +113,7 @@ describe('the leader (PMMC, figure 7)', () => {
         nodes: NODES,
         fromSlot: 1,
         retryMs,
+        leader: 'a/leader',
       });
     });
 
