@@ -104,7 +104,8 @@ for (const protocol of PROTOCOLS) {
     });
 
     it('restores a lagging replica from a snapshot after each of several absences', async () => {
-      await using scene = await sceneWith(2, 3, SMALL_LIMITS);
+      // After a shorter absence, the leader would still have the entries that follow the last snapshot.
+      await using scene = await sceneWith(2, 3, { ...SMALL_LIMITS, snapshotIdleMs: 50 });
       const { simulated, roles } = scene;
       for (let round = 1; round <= 3; round++) {
         await scene.isolate(2, true);
