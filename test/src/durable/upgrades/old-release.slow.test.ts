@@ -2,6 +2,7 @@ import { hostname } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { WIRE_VERSION } from '../../../../actors/network/wire.ts';
 import { readFolderFormat } from '../../../../actors/storage/folder/cluster-file.ts';
 import { migrationSql } from '../../../../src/durable/backends/postgres/sql/schema.ts';
 import { codeOf, rejectionOf } from '../../../errors.ts';
@@ -138,8 +139,7 @@ describe('a live process of release 0.5.0', () => {
     await old.call('start', 'ledger', 'a');
     await Promise.all(founders.slice(0, 2).map((founder) => founder.kill()));
     const [first] = await Promise.all(places.slice(0, 2).map((place) => open(CURRENT, place)));
-    const refusal =
-      'runs Synod 0.5.0 or earlier, which cannot run beside a release with wire version 6. Stop all';
+    const refusal = `runs Synod 0.5.0 or earlier, which cannot run beside a release with wire version ${WIRE_VERSION}. Stop all`;
     const hasWarned = ({ messages }: ReleaseProcess, peer: string) =>
       until(() => messages.some((message) => new RegExp(`${peer} ${refusal}`).test(message)));
     await hasWarned(first!, `^node 2 at ${members[2]}`);
