@@ -49,7 +49,7 @@ export class SteadyLoad {
         if (isCommitted) this.#committedMs.push(startMs);
       });
       busy.set(key, written);
-      // A rejection ends the load at once.
+      // A rejection ends the load immediately.
       await Promise.race([pause(clock, gapMs), written.then(() => pause(clock, gapMs))]);
     }
     await Promise.all(busy.values());

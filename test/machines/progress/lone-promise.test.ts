@@ -24,7 +24,7 @@ describe('a Flexible Paxos leader whose own promise is a quorum', () => {
       const { finish, pass } = controlsOf(host);
       await finish(system.start());
       await finish(system.work());
-      // The next leader inherits undecided slots, so it proposes at once.
+      // The next leader inherits undecided slots, so it proposes immediately.
       host.dropMessages({ types: ['p2b'] });
       await pass(50);
 
@@ -41,7 +41,7 @@ describe('a Flexible Paxos leader whose own promise is a quorum', () => {
       await pass(1);
       await finish(system.crash('1'));
 
-      // Node 0 has not heard of the ballot.
+      // Node 0 does not know the ballot.
       await host.link('1', '2', false);
       await host.link('0', '1', true);
       system.restart('1').catch(() => {});
