@@ -73,15 +73,15 @@ export interface MeasuredTimes {
  * and says how long the sender has held it. So the clocks of two nodes are never compared.
  */
 export class ResponseTimes {
-  readonly #clock: Pick<Clock, 'now'>;
+  readonly #clock: Pick<Clock, 'now' | 'busyMs'>;
   readonly #startMs: number;
   readonly #peers = new Map<string, Peer>();
   readonly #flush = new Estimate();
-  /** The start times of the journal's transactions that are not on disk yet, oldest first. */
-  readonly #flushing: number[] = [];
+  /** The journal's transactions that are not on disk yet, oldest first, with the thread's busy time at their start. */
+  readonly #flushing: { readonly startMs: number; readonly busyMs: number }[] = [];
   #hasMeasured = false;
 
-  constructor(clock: Pick<Clock, 'now'>) {
+  constructor(clock: Pick<Clock, 'now' | 'busyMs'>) {
     this.#clock = clock;
     this.#startMs = clock.now();
   }
@@ -93,8 +93,18 @@ export class ResponseTimes {
 
   /** How long the oldest unfinished flush has taken so far, or 0. */
   get flushingMs(): number {
-    const [startMs] = this.#flushing;
-    return startMs === undefined ? 0 : this.#clock.now() - startMs;
+    const [oldest] = this.#flushing;
+    return oldest === undefined ? 0 : this.#clock.now() - oldest.startMs;
+  }
+
+  /** The part of {@link flushingMs} in which the thread was waiting. A busy thread notices the end of a flush late. */
+  get diskMs(): number {
+    const [oldest] = this.#flushing;
+    return oldest === undefined ? 0 : this.flushingMs - (this.#busyMs - oldest.busyMs);
+  }
+
+  get #busyMs(): number {
+    return this.#clock.busyMs?.() ?? 0;
   }
 
   /** The nodes with which this node has exchanged frames, unless their connections have closed since. */
@@ -120,15 +130,13 @@ export class ResponseTimes {
   }
 
   beginFlush(): void {
-    this.#flushing.push(this.#clock.now());
+    this.#flushing.push({ startMs: this.#clock.now(), busyMs: this.#busyMs });
   }
 
-  /** Ends the oldest flush, and returns its duration. */
-  endFlush(): number {
+  /** Ends the oldest flush. */
+  endFlush(): void {
     const nowMs = this.#clock.now();
-    const durationMs = nowMs - this.#flushing.shift()!;
-    this.#flush.note(durationMs, nowMs);
-    return durationMs;
+    this.#flush.note(nowMs - this.#flushing.shift()!.startMs, nowMs);
   }
 
   /** Returns the stamp for the next frame to a peer, if one is due. */

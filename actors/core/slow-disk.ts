@@ -14,19 +14,17 @@ const NO_NODES: readonly string[] = [];
 
 /** Detects that a node's disk is much slower than those of a majority, so that the node should not be the leader. */
 export class SlowDisk {
-  readonly #clock: Pick<Clock, 'now' | 'busyMs'>;
+  readonly #clock: Pick<Clock, 'now'>;
   readonly #times: ResponseTimes;
   readonly #voters: () => readonly string[];
   /** The time spent in consecutive slow flushes, up to `#countedMs`. */
   #slowMs = 0;
   #countedMs = Number.NEGATIVE_INFINITY;
   #lastFlushMs = 0;
-  /** The thread's busy time at the start of each unfinished flush. A busy thread notices the end of a flush late. */
-  readonly #busyMs: number[] = [];
   #patienceMs = PATIENCE_MS.min;
 
   /** @param voters Returns the nodes that count towards a majority, including this one. */
-  constructor(clock: Pick<Clock, 'now' | 'busyMs'>, times: ResponseTimes, voters: () => readonly string[]) {
+  constructor(clock: Pick<Clock, 'now'>, times: ResponseTimes, voters: () => readonly string[]) {
     this.#clock = clock;
     this.#times = times;
     this.#voters = voters;
@@ -34,7 +32,7 @@ export class SlowDisk {
 
   /** The much faster peers, if they are a majority and the disk has been slow for long enough. Otherwise empty. */
   get successors(): readonly string[] {
-    const flushingMs = this.#diskMs(this.#times.flushingMs, this.#busyMs[0]);
+    const flushingMs = this.#diskMs;
     if (this.#slowMs + this.#uncountedMs(flushingMs) < this.#patienceMs) return NO_NODES;
     return this.#majorityFasterThan(Math.max(flushingMs, this.#lastFlushMs));
   }
@@ -50,12 +48,9 @@ export class SlowDisk {
     return Math.min(times.responseMsOf(leader), roundTripMs + flushMsMax);
   }
 
-  beginFlush(): void {
-    this.#busyMs.push(this.#clock.busyMs?.() ?? 0);
-  }
-
-  endFlush(elapsedMs: number): void {
-    const durationMs = this.#diskMs(elapsedMs, this.#busyMs.shift());
+  /** Call this before the oldest flush ends in the response times. */
+  endFlush(): void {
+    const durationMs = this.#diskMs;
     this.#lastFlushMs = durationMs;
     if (this.#majorityFasterThan(durationMs).length === 0) {
       this.#slowMs = 0;
@@ -73,9 +68,10 @@ export class SlowDisk {
     this.#patienceMs = Math.min(2 * this.#patienceMs, PATIENCE_MS.max);
   }
 
-  /** Returns the part of a long flush in which the thread was waiting. */
-  #diskMs(elapsedMs: number, busyMs = 0): number {
-    return elapsedMs < SLOW_MS_MIN ? elapsedMs : elapsedMs - ((this.#clock.busyMs?.() ?? 0) - busyMs);
+  /** The time of the oldest flush so far. Only a long flush is worth reading the thread's busy time. */
+  get #diskMs(): number {
+    const { flushingMs } = this.#times;
+    return flushingMs < SLOW_MS_MIN ? flushingMs : this.#times.diskMs;
   }
 
   /** Flushes overlap, so only the part after the previous slow flush counts. */

@@ -156,11 +156,11 @@ export class Timeouts {
   /** Notes the start of a transaction of the journal. Transactions end in the same order. */
   beginFlush(): void {
     this.times.beginFlush();
-    this.slowDisk.beginFlush();
   }
 
   endFlush(): void {
-    this.slowDisk.endFlush(this.times.endFlush());
+    this.slowDisk.endFlush();
+    this.times.endFlush();
   }
 
   /** Names the node that leads, or that this node has voted for. Resets the limits that have grown. */

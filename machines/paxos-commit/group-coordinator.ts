@@ -3,7 +3,7 @@ import { type Effect, send } from '../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../actors/xstate/library.ts';
 import { compareBallots } from '../paxos/ballot.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from '../paxos/leader/ack-set.ts';
-import { NO_REQUESTS, withRequest } from '../shared/probes.ts';
+import { isUnanswered, NO_REQUESTS, sendAgain, withRequest } from '../shared/probes.ts';
 import type { Statechart } from '../shared/statechart.ts';
 import type {
   GroupCoordinatorContext as PlainContext,
@@ -64,7 +64,7 @@ export function groupCoordinatorAmong(
       isOutranked: ({ context, event }: Arguments) =>
         event.type === 'p2b' && compareBallots(event.ballot, context.ballot) > 0,
       isVoteLost: ({ context, event }: Arguments) =>
-        plain.isUnanswered(context, event) &&
+        isUnanswered(context, event) &&
         !isChosen(context, context.group.participants.indexOf(nodeOf(event.from))),
       isAcknowledged: ({ context: { group } }: OnlyContext) =>
         group.participants.every((node) => group.acknowledged.has(node)),
@@ -161,7 +161,7 @@ function requestVotes({ context }: OnlyContext): Effect[] {
 
 function requestVoteAgain({ context, event }: Arguments): Effect {
   const { ballot, firstSlot, origins } = context;
-  return plain.sendAgain(context, event.from, {
+  return sendAgain(context, event.from, {
     ...plain.voteRequestOf(context),
     ballot: { ballot, firstSlot, origins },
   });

@@ -1,5 +1,6 @@
 import type { Address, Message, Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { BULKY_BYTES_MIN } from '../../actors/core/response-times.ts';
 
 /*
  * On a slow link, a timeout does not show that a large message is lost, and each copy would delay the data behind it.
@@ -8,7 +9,7 @@ import { type Effect, send } from '../../actors/core/effects.ts';
  */
 
 /** A message of up to this size is simply repeated. */
-export const REPEATED_BYTES_MAX = 4 * 1024;
+export const REPEATED_BYTES_MAX = BULKY_BYTES_MIN;
 
 /** `request` is the number of the sender's latest request to the receiver. */
 export type Probe = { readonly type: 'probe'; readonly request: number };
@@ -46,4 +47,24 @@ export function repeatOrProbe(
   bytes: number,
 ): Effect {
   return bytes <= REPEATED_BYTES_MAX ? send(receiver, message) : probe(requests, receiver);
+}
+
+/** A role that numbers its requests in place. */
+interface Requester {
+  requests: Requests;
+}
+
+/** Returns whether the event is a reply to a probe that was sent after the latest request. */
+export function isUnanswered({ requests }: Requester, event: { readonly type: string }): boolean {
+  return event.type === 'probeReply' && followsLatestRequest(requests, event as Received<ProbeReply>);
+}
+
+/** Repeats a request that a probe has shown to be lost. */
+export function sendAgain<Request extends Message>(
+  requester: Requester,
+  receiver: Address,
+  message: Request,
+): Effect {
+  requester.requests = withRequest(requester.requests, receiver);
+  return send(receiver, message);
 }

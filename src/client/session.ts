@@ -31,6 +31,7 @@ import { plainInput, refusalIn } from './application-data.ts';
 import { Backoff, Call, RETRY_MS } from './call.ts';
 import { CallGroup, type CallKind } from './call-group.ts';
 import type { Gateway, GatewayUser } from './gateway.ts';
+import { Inquiries } from './inquiries.ts';
 import { SendWindow } from './send-window.ts';
 import { SessionEnd } from './session-end.ts';
 
@@ -96,11 +97,7 @@ export class Session implements GatewayUser {
   readonly #backoff: Backoff;
   /** Whether an inquiry has been sent since the retransmission timeout was last reset. */
   #hasInquired = false;
-  #inquiries = 0;
-  /** The number of the last inquiry before which operations were sent again. Its reply says nothing about those copies. */
-  #outdatedInquiry = 0;
-  /** For the inquiries since then: the first operation that was unsent when the oldest of them left. */
-  #inquiredEnd = 0;
+  readonly #inquiries = new Inquiries();
   /** The node that has reported since the last retry that the oldest operation is in flight. */
   #confirmedBy: string | undefined;
   #idleWaiters: (() => void)[] = [];
@@ -305,10 +302,9 @@ export class Session implements GatewayUser {
   /** Asks whether the operations in flight are lost. On a slow link, a copy would only delay them. */
   #inquire(): void {
     this.#hasInquired = true;
-    if (this.#inquiries === this.#outdatedInquiry) this.#inquiredEnd = this.#firstUnsent;
     const inquiry: Inquiry = {
       type: 'inquiry',
-      id: ++this.#inquiries,
+      id: this.#inquiries.begin(this.#firstUnsent),
       session: this.#session!,
       first: this.#acknowledged + 1,
       ...this.#relayField,
@@ -321,15 +317,15 @@ export class Session implements GatewayUser {
     node: string,
     nowMs: number,
   ): void {
-    if (id <= this.#outdatedInquiry || id > this.#inquiries) return;
-    this.#outdatedInquiry = this.#inquiries;
+    const inquiredEnd = this.#inquiries.accept(id);
+    if (inquiredEnd === undefined) return;
     // Results that have arrived since the inquiry show that its operations were not lost.
     if (missing <= this.#acknowledged) return;
     if (missing > this.#acknowledged + 1) {
       this.#confirmedBy = node;
       this.#gateway.noteServed(node);
     }
-    if (missing >= this.#inquiredEnd) return;
+    if (missing >= inquiredEnd) return;
     this.#backoff.restart(nowMs);
     this.#resendFrom(missing);
   }
@@ -466,14 +462,14 @@ export class Session implements GatewayUser {
   }
 
   #resendFrom(operation: number): void {
-    this.#outdatedInquiry = this.#inquiries;
+    this.#inquiries.outdate();
     this.#groups.nextToSend = Math.min(this.#groups.nextToSend, this.#groupOf(operation));
     this.#gateway.requestFlush();
   }
 
   #resendAll(): void {
     this.#isOpenSent = false;
-    this.#outdatedInquiry = this.#inquiries;
+    this.#inquiries.outdate();
     this.#groups.rewind();
     this.#gateway.requestFlush();
   }
@@ -497,7 +493,7 @@ export class Session implements GatewayUser {
       if (!isGivenUp) this.#gateway.backlog.remove(calls.bytes);
       calls.rejectRest(errorOf);
     }
-    this.#outdatedInquiry = this.#inquiries;
+    this.#inquiries.outdate();
     this.#acknowledged = this.#nextOperation - 1;
     this.#noteIdle();
   }

@@ -2,13 +2,7 @@ import { type Address, addressOf, nodeOf, type Received } from '../../../actors/
 import { type Effect, persist, send } from '../../../actors/core/effects.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
-import {
-  followsLatestRequest,
-  NO_REQUESTS,
-  type Requests,
-  repeatOrProbe,
-  withRequest,
-} from '../../shared/probes.ts';
+import { isUnanswered, NO_REQUESTS, type Requests, repeatOrProbe, sendAgain } from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Outcomes } from '../client-messages.ts';
 import { type GroupJournal, recordOf } from '../journal.ts';
@@ -205,19 +199,6 @@ function sendTransactions(context: GroupCoordinatorContext, to: Address, message
   return attempts === 1
     ? send(to, message)
     : repeatOrProbe(requests, to, message, group.transactions.byteLength);
-}
-
-/** Returns whether the event is the reply to a probe that was sent after the last copy of the transactions. */
-export function isUnanswered(
-  { requests }: GroupCoordinatorContext,
-  event: SharedArguments['event'],
-): boolean {
-  return event.type === 'probeReply' && followsLatestRequest(requests, event);
-}
-
-export function sendAgain(context: GroupCoordinatorContext, to: Address, message: VoteReq | Learn): Effect {
-  context.requests = withRequest(context.requests, to);
-  return send(to, message);
 }
 
 function countYes({ context, event }: Arguments): void {

@@ -1,13 +1,7 @@
 import { addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import { assertEvent, setup } from '../../../actors/xstate/library.ts';
-import {
-  followsLatestRequest,
-  NO_REQUESTS,
-  type Requests,
-  repeatOrProbe,
-  withRequest,
-} from '../../shared/probes.ts';
+import { isUnanswered, NO_REQUESTS, type Requests, repeatOrProbe, sendAgain } from '../../shared/probes.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { NO_VERSION } from '../../shared/transaction-id.ts';
 import type { AbortReason, Outcome } from '../client-messages.ts';
@@ -72,8 +66,7 @@ export const validator: Statechart<ValidatorContext, ValidatorEvent, ValidatorIn
     output: Validation;
   },
   guards: {
-    isRequestLost: ({ context, event }: Arguments) =>
-      event.type === 'probeReply' && followsLatestRequest(context.requests, event),
+    isRequestLost: ({ context, event }: Arguments) => isUnanswered(context, event),
   },
   actions: { askNext, askAgain, noteVote, reportOutcomes },
   delays: {
@@ -124,8 +117,7 @@ function askNext({ context }: OnlyContext): Effect {
 }
 
 function askAgain({ context, event }: Arguments): Effect {
-  context.requests = withRequest(context.requests, event.from);
-  return send(event.from, requestOf(context, nodeOf(event.from)));
+  return sendAgain(context, event.from, requestOf(context, nodeOf(event.from)));
 }
 
 function requestOf({ number, transactions, groups }: ValidatorContext, node: string): VoteReq {
