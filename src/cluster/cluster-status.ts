@@ -104,6 +104,12 @@ export function isTermOfMajority({ term, members }: LeaderStatus, reports: reado
   );
 }
 
+/** Returns whether the reports include a leader, and prove that no later one has been elected. */
+export function showCurrentLeader(reports: readonly NodeReport[]): boolean {
+  const report = leaderOf(reports);
+  return report !== undefined && isTermOfMajority(report.leader, reports);
+}
+
 /**
  * Returns the new voters of a joint configuration if there is no leader and every voter has that configuration. An
  * election then needs a majority of the new voters too.

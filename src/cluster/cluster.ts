@@ -38,6 +38,7 @@ import {
   leaderOf,
   nextVotersIn,
   nodeStatusesOf,
+  showCurrentLeader,
   waitsFor,
   whyStarting,
 } from './cluster-status.ts';
@@ -456,8 +457,11 @@ export class Cluster extends NodeGroup {
     return nodes;
   }
 
-  async #observe(names: readonly string[]): Promise<NodeReport[]> {
-    const reports = await this.#observer.observe(names);
+  async #observe(
+    names: readonly string[],
+    suffice?: (reports: readonly NodeReport[]) => boolean,
+  ): Promise<NodeReport[]> {
+    const reports = await this.#observer.observe(names, suffice);
     const members = leaderOf(reports)?.leader.members;
     if (members !== undefined) {
       this.#quorum.setVoters(members.voters);
@@ -520,7 +524,7 @@ export class Cluster extends NodeGroup {
 
   async #leadership(): Promise<Leadership | undefined> {
     this.calls.assertOpen('changing the membership');
-    this.#lastReports = await this.#observe(this.host.nodes);
+    this.#lastReports = await this.#observe(this.host.nodes, showCurrentLeader);
     const { node: leader, leader: status } = leaderOf(this.#lastReports) ?? {};
     if (leader === undefined || status?.members === undefined) return undefined;
     // A deposed leader that is unaware of its successor may also have missed the latest changes. If a majority is

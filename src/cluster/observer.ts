@@ -1,7 +1,7 @@
 import type { Message } from '../../actors/core/address.ts';
 import type { LeaderStatus, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
 import type { Gateway } from '../client/gateway.ts';
-import { Requests } from '../client/requests.ts';
+import { Requests, STATUS_MS_MAX } from '../client/requests.ts';
 
 /** The state that a node reports. */
 export interface NodeReport {
@@ -25,18 +25,41 @@ export class Observer {
     gateway.join(NAME, this.#requests);
   }
 
-  /** Returns the reports of the nodes that respond. */
-  async observe(nodes: readonly string[]): Promise<NodeReport[]> {
-    const reports = await Promise.all(
-      nodes.map(async (node) => {
-        const [replica, leader] = await Promise.all([
-          this.#requests.status(node, 'replicaStatus'),
-          this.#requests.status(node, 'leaderStatus', this.#leaderRole),
-        ]);
-        return replica && leader && { node, replica, leader };
-      }),
-    );
-    return reports.filter((report) => report !== undefined);
+  /**
+   * Returns the reports of the nodes that respond.
+   * @param suffice Returns whether the caller can do without the nodes that are slower than {@link STATUS_MS_MAX}.
+   */
+  async observe(
+    nodes: readonly string[],
+    suffice?: (reports: readonly NodeReport[]) => boolean,
+  ): Promise<NodeReport[]> {
+    const responses: (NodeReport | undefined)[] = [];
+    const reports = () => responses.filter((report) => report !== undefined);
+    const enough = Promise.withResolvers<void>();
+    let isLate = false;
+    const check = (): void => {
+      if (isLate && suffice?.(reports())) enough.resolve();
+    };
+    const noteLate = (): void => {
+      isLate = true;
+      check();
+    };
+    const cancel = suffice && this.#gateway.clock.after(STATUS_MS_MAX, noteLate);
+    const asked = nodes.map(async (node, index) => {
+      responses[index] = await this.#ask(node);
+      check();
+    });
+    await Promise.race([Promise.all(asked), enough.promise]);
+    cancel?.();
+    return reports();
+  }
+
+  async #ask(node: string): Promise<NodeReport | undefined> {
+    const [replica, leader] = await Promise.all([
+      this.#requests.status(node, 'replicaStatus'),
+      this.#requests.status(node, 'leaderStatus', this.#leaderRole),
+    ]);
+    return replica && leader && { node, replica, leader };
   }
 
   /** Sends a message to a node's leader role. Delivery is not guaranteed. */

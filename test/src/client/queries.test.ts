@@ -106,7 +106,7 @@ describe('concurrent queries', () => {
     host.answer(probes[0], { ...probes[0]!.message, type: 'synod.probeReply', limitMs: 0 } as Message);
     await host.pass(5000);
     const resent = host.arrived.filter(({ message }) => message.type === 'query');
-    expect(idOf(resent[0])).to.equal(idOf(lost));
+    expect([...new Set(resent.map(idOf))]).to.deep.equal([idOf(lost)]);
     await host.pass(20_000);
   });
 

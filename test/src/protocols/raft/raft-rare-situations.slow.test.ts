@@ -107,7 +107,7 @@ async function attemptTransfer(inject: TargetFault, ...bugs: readonly Instrument
   const successor = ((await scene.leader()) + 1) % 5;
   await inject(scene, successor);
   let code: string | undefined;
-  simulated.cluster.transferLeadership(successor, { timeoutMs: 20_000 }).then(
+  simulated.cluster.transferLeadership(successor, { timeoutMs: 5000 }).then(
     () => {
       code = 'done';
     },
