@@ -39,6 +39,12 @@ interface Written {
   readonly results: Map<number, unknown>;
   /** The entries whose calls ended without a result. */
   readonly givenUp: Set<number>;
+  /** The entries whose calls the client has rejected because of an overload. */
+  readonly refused: Set<number>;
+}
+
+function nothingWritten(): Written {
+  return { submitted: 0, results: new Map(), givenUp: new Set(), refused: new Set() };
 }
 
 /** How much of a workload's calls had been acknowledged at some moment. */
@@ -50,6 +56,7 @@ export interface Progress {
 /** A value of the random roll that selects a `get`. */
 const GET = 0.5;
 const UNKNOWN = Symbol('unknown');
+const REFUSED = Symbol('refused');
 
 /**
  * Makes random, concurrent calls from one client: puts, gets, deletes, compare-and-sets, chat messages and
@@ -59,8 +66,8 @@ export class Workload extends ClientLoop {
   readonly #options: WorkloadOptions;
   readonly #author: string;
   readonly #store: KeyValueStore;
-  readonly #entries: Written = { submitted: 0, results: new Map(), givenUp: new Set() };
-  readonly #messages: Written = { submitted: 0, results: new Map(), givenUp: new Set() };
+  readonly #entries = nothingWritten();
+  readonly #messages = nothingWritten();
   #hasOutlivedRestore = false;
   /** The number of recorded calls when the client last had nothing in flight. */
   #settledCalls = 0;
@@ -111,12 +118,13 @@ export class Workload extends ClientLoop {
     keepFirst(this.#messages.results, progress.messages);
   }
 
-  #authorOf({ submitted, results, givenUp }: Written): Author {
+  #authorOf({ submitted, results, givenUp, refused }: Written): Author {
     return {
       name: this.#author,
       asked: submitted,
       acknowledged: new Set(results.keys()),
       givenUp,
+      refused,
       mayHaveGaps: this.#hasOutlivedRestore,
     };
   }
@@ -152,6 +160,7 @@ export class Workload extends ClientLoop {
     const number = written.submitted;
     const result = await this.#resultOrUnknown(execute(number));
     if (result === UNKNOWN) written.givenUp.add(number);
+    else if (result === REFUSED) written.refused.add(number);
     else written.results.set(number, result);
   }
 
@@ -161,7 +170,7 @@ export class Workload extends ClientLoop {
     const value = `${this.#author}.${++this.#values}`;
     if (roll < 0.65) {
       const result = await this.#record('get', key, null, () => this.#store.get(key, limit), toRead);
-      if (result !== UNKNOWN) this.#known.set(key, toRead(result).value);
+      if (result !== UNKNOWN && result !== REFUSED) this.#known.set(key, toRead(result).value);
     } else if (roll < 0.85) {
       await this.#record(
         'put',
@@ -208,17 +217,18 @@ export class Workload extends ClientLoop {
     const end = recorder.invoke({ process: this.#processOf(++this.#calls), f, key, value });
     const result = await this.#resultOrUnknown(call());
     if (result === UNKNOWN) end('info');
+    else if (result === REFUSED) end('fail');
     else end('ok', endingOf(result));
     return result;
   }
 
-  /** Returns the result of a call, or `UNKNOWN` if the operation may have been executed or may still be. */
+  /** Returns the result of a call, `REFUSED` if it must have no effect, or `UNKNOWN` if it may have had one or still may. */
   async #resultOrUnknown(result: Promise<unknown>): Promise<unknown> {
     try {
       return await result;
     } catch (error) {
       if (error instanceof TimeoutError || error instanceof NoQuorumError) return UNKNOWN;
-      if (error instanceof OverloadedError && this.#options.timeoutMs < LONG_TIMEOUT_MS) return UNKNOWN;
+      if (error instanceof OverloadedError && this.#options.timeoutMs < LONG_TIMEOUT_MS) return REFUSED;
       if (error instanceof SessionExpiredError && this.#hasOutlivedRestore) return UNKNOWN;
       throw error;
     }

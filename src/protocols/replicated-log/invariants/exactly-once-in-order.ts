@@ -13,6 +13,8 @@ export interface Author {
   readonly acknowledged: ReadonlySet<number>;
   /** The entries whose calls have timed out. The ledger may lack them. */
   readonly givenUp?: ReadonlySet<number>;
+  /** The entries whose calls were rejected. The ledger must lack them. */
+  readonly refused?: ReadonlySet<number>;
   /** The result of each acknowledged entry, if that is its position in the ledger, counted from 1. */
   readonly positions?: ReadonlyMap<number, unknown>;
   /** Whether the client has outlived a restore, which may lose any entry that is not in `acknowledged`. */
@@ -21,7 +23,7 @@ export interface Author {
 
 /**
  * Checks that a ledger contains each client's entries exactly once, in call order, including every acknowledged entry,
- * and that each result belongs to its entry. Only an entry that was given up may be skipped.
+ * and that each result belongs to its entry. Only an entry that was given up or rejected may be skipped.
  */
 export function checkExactlyOnceInOrder(entries: readonly LedgerEntry[], authors: readonly Author[]): void {
   const byName = new Map(authors.map((author) => [author.name, author]));
@@ -29,6 +31,8 @@ export function checkExactlyOnceInOrder(entries: readonly LedgerEntry[], authors
   const positionOf = new Map<string, number>();
   for (const [index, [author, number]] of entries.entries()) {
     const before = last.get(author) ?? 0;
+    if (byName.get(author)?.refused?.has(number))
+      throw new Violation(NAME, `${author}: entry ${number} was applied, although its call was rejected`);
     if (!mayFollow(byName.get(author), before, number))
       throw new Violation(NAME, `${author}: entry ${number} was applied after entry ${before}`);
     last.set(author, number);
@@ -55,6 +59,6 @@ export function checkExactlyOnceInOrder(entries: readonly LedgerEntry[], authors
 function mayFollow(author: Author | undefined, before: number, number: number): boolean {
   if (author?.mayHaveGaps) return number > before;
   let next = before + 1;
-  while (next < number && author?.givenUp?.has(next)) next += 1;
+  while (next < number && (author?.givenUp?.has(next) || author?.refused?.has(next))) next += 1;
   return next === number;
 }
