@@ -21,6 +21,9 @@ const GROWN_MS_MAX = 1000;
 /** No measurement stretches the random delay before an election further. */
 const SPREAD_MS_MAX = 3000;
 
+/** A leader is remote if its round trip takes at least this long, and this many times as long as a candidate's response. */
+const REMOTE = { roundTripMs: 1000, factor: 4 };
+
 /** While a frame is arriving slowly, its host reports that at this interval. */
 export const ARRIVAL_REPORT_MS = 50;
 /** A transfer counts as stalled after this long without such a report, in addition to the peer's response time. */
@@ -167,6 +170,16 @@ export class Timeouts {
   follow(leader: string): void {
     this.#leader = leader;
     if (this.#failures.size > 0) this.#failures.clear();
+  }
+
+  /**
+   * Returns whether a candidate responds much faster than the leader. The messages that still arrive from the leader
+   * may then have waited in a queue since it failed. If it has not failed, the candidate is the better leader.
+   */
+  prefers(candidate: string): boolean {
+    const leaderMs = this.times.roundTripMsOf(this.#leader);
+    if (leaderMs < REMOTE.roundTripMs || this.times.roundTripMsOf(candidate) === 0) return false;
+    return leaderMs > REMOTE.factor * this.times.responseMsOf(candidate);
   }
 
   /** Notes that a part of a frame has crossed the link to or from a peer. */

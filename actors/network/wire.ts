@@ -1,7 +1,7 @@
 import { SynodError } from '../support/errors.ts';
 
 /** The version of the messages between processes. Processes connect only if they have the same one. */
-export const WIRE_VERSION: number = 7;
+export const WIRE_VERSION: number = 8;
 
 /** The last wire version whose refusals do not state it. */
 export const UNSTATED_VERSION: number = 2;

@@ -122,14 +122,18 @@ export type Recovered = {
  * Passes an accepted pvalue to the local replica, so that the decision does not need to carry the batch
  * again.
  */
-export type Accepted = { readonly type: 'accepted' } & Pvalue;
+export type Accepted = Pvalue & {
+  readonly type: 'accepted';
+  /** Set if the slot is below the floor, so that the journal does not have the pvalue. */
+  readonly isUnstored?: true;
+};
 /** Slots below `floor` are durably applied by a majority and can be discarded (PMMC, section 4.2). */
 export type Collect = { readonly type: 'collect'; readonly floor: Slot };
 
 // Messages between leaders.
 
-/** Asserts that the sender is the leader of this ballot. */
-export type Heartbeat = { readonly type: 'heartbeat'; readonly ballot: Ballot };
+/** Asserts that the sender is the leader of this ballot or, with `isScouting`, that it is running phase 1 for it. */
+export type Heartbeat = { readonly type: 'heartbeat'; readonly ballot: Ballot; readonly isScouting?: true };
 /** A reply to a heartbeat: the sender knows of a higher ballot that has no active leader. */
 export type Objection = { readonly type: 'objection'; readonly ballot: Ballot };
 /** Pre-vote request: asks whether the receiver also suspects the leader. */

@@ -23,6 +23,7 @@ import type { LeaderInput } from './leader/leader-context.ts';
 import { scout } from './leader/scout.ts';
 import { rangeRecord, recall, recallUnsaved } from './replica/decided-range.ts';
 import { replica } from './replica/replica.ts';
+import { LAG } from './replica/replica-catch-up.ts';
 import type { ReplicaInput } from './replica/replica-context.ts';
 import { PAXOS_DEFAULTS, type PaxosSettings } from './settings.ts';
 
@@ -88,7 +89,7 @@ export const program: LoadProgram = async (world, options) => {
       ...REPLICA_TIME_LIMITS,
       ...electionTimeLimits('leader', settings),
       leader: { retryMs: RESEND },
-      replica: { lagMs: { ...RESEND, awaitsTransfers: true } },
+      replica: { lagMs: LAG },
     },
     peers: () => nodes,
   });

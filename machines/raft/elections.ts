@@ -104,6 +104,11 @@ export const actions = {
     context.votes.add(senderOf(event));
   },
 
+  noteYielded({ context, event }: Arguments): void {
+    context.yieldedTerm = context.term;
+    context.timeouts.follow(nodeOf(event.from));
+  },
+
   grantPreVote: (args: Arguments): Effect => answerPreVote(args, true),
 
   denyPreVote: (args: Arguments): Effect => answerPreVote(args, false),
@@ -178,12 +183,19 @@ export const guards = {
     event.type === 'peerDown' && event.peer === context.leader && context.settings.reads !== 'lease',
   isDisruptive: ({ context, event }: Arguments) =>
     event.type === 'requestVote' && isDisruptive(context, event),
+  isPreferred: ({ context, event }: Arguments) => context.timeouts.prefers(nodeOf(event.from)),
   hasVoteLeft: ({ context, event }: Arguments) =>
     event.type === 'requestVote' && hasVoteLeft(context, senderOf(event), event),
   wantsElection: ({ context, event }: Arguments) => event.type === 'preVote' && wantsElection(context, event),
   isUpToDate: ({ context, event }: Arguments) =>
     (event.type === 'requestVote' || event.type === 'preVote') &&
     isUpToDate(event.last, lastPosition(context.log)),
+  /**
+   * Two servers whose pre-votes cross would both start an election and split the votes, which is likely on a slow link.
+   * So the one with the higher name yields. It does so only once in a term, because the other may be unable to win.
+   */
+  mustYield: ({ context, event }: Arguments) =>
+    event.type === 'preVote' && context.yieldedTerm !== context.term && senderOf(event) < context.member,
   isPreVoteForThisTerm: ({ context, event }: Arguments) =>
     event.type === 'preVoteReply' && event.granted && event.asked === context.term + 1,
   isVoteForThisTerm: ({ context, event }: Arguments) =>

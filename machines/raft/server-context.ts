@@ -101,6 +101,8 @@ export interface ServerContext {
   readonly votes: Set<string>;
   /** True if the leader asked this server to start the election. */
   isTransfer: boolean;
+  /** The last term in which this server has ended a pre-vote in favour of another candidate. */
+  yieldedTerm: number | undefined;
 
   // Follower state.
   /** The last index known to match the leader's log. */
@@ -206,6 +208,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     announcedLeader: undefined,
     votes: new Set(),
     isTransfer: false,
+    yieldedTerm: undefined,
     matched: 0,
     leaderCommit: 0,
     askedSnapshotMs: Number.NEGATIVE_INFINITY,

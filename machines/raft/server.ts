@@ -166,6 +166,11 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
           },
           always: { guard: 'hasMajority', target: 'vote' },
           on: {
+            preVote: {
+              guard: and(['wantsElection', 'isUpToDate', 'mustYield']),
+              target: '#server.follower.following',
+              actions: ['noteYielded', 'grantPreVote', 'askSnapshot'],
+            },
             preVoteReply: [
               { guard: 'isPreVoteForThisTerm', actions: 'countVote' },
               { guard: 'isNewerTerm', target: '#server.follower.suspecting', actions: 'adoptTerm' },
@@ -290,6 +295,12 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
       { actions: ['denyPreVote', 'askSnapshot'] },
     ],
     requestVote: [
+      // In the new term, the server rejects the leader's queued messages. So it can vote when the candidate asks again.
+      {
+        guard: and(['isDisruptive', 'isPreferred', 'isNewerTerm', 'isUpToDate']),
+        target: '.follower.following',
+        actions: 'adoptTerm',
+      },
       { guard: 'isDisruptive' },
       {
         guard: and(['isNewerTerm', 'isUpToDate']),

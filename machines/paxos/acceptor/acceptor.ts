@@ -199,8 +199,13 @@ function accept({ context, event }: Arguments): readonly Effect[] {
     context.ballot = ballot;
     effects.push(persist(promiseRecord(ballot)));
   }
-  // A slot below the floor is already decided, with the same batch (PMMC, invariant C1).
-  if (slot < context.floor) return effects;
+  // A slot below the floor is already decided, with the same batch (PMMC, invariant C1). If the link from the leader is
+  // slow, the local replica has not applied it yet.
+  if (slot < context.floor)
+    return [
+      ...effects,
+      send<Accepted>(context.replica, { type: 'accepted', ballot, slot, batch, isUnstored: true }),
+    ];
   const before = context.accepted.get(slot);
   // A duplicate request: the earlier reply may have been lost.
   if (before !== undefined && compareBallots(before.ballot, ballot) === 0) return effects;

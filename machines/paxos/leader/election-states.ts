@@ -47,7 +47,10 @@ export const electionStates = {
        */
       trusting: {
         after: { electionTimeoutMs: 'suspecting' },
-        on: { peerDown: { guard: 'isOfLeader', target: 'suspecting' } },
+        on: {
+          peerDown: { guard: 'isOfLeader', target: 'suspecting' },
+          canvass: { guard: 'isPreferred', actions: 'grantPreVote' },
+        },
       },
       suspecting: {
         id: 'suspecting',
@@ -96,6 +99,13 @@ export const electionStates = {
     states: {
       /** The limit counts the time since the last page of pvalues. */
       waiting: {
+        initial: 'announcing',
+        states: {
+          announcing: {
+            entry: 'announceBallot',
+            after: { heartbeatMs: { target: 'announcing', reenter: true } },
+          },
+        },
         on: { scouted: { target: 'waiting', reenter: true } },
         after: { scoutingMs: { target: '#suspecting', actions: 'backOff' } },
       },

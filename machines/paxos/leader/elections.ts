@@ -127,6 +127,7 @@ export const guards = {
     event.type === 'heartbeat' && compareBallots(event.ballot, context.highestSeen) >= 0,
   isOfLeader: ({ context, event }: Arguments) =>
     event.type === 'peerDown' && event.peer === context.highestSeen.leader,
+  isPreferred: ({ context, event }: Arguments) => context.timeouts.prefers(nodeOf(event.from)),
   isOutdated: ({ context, event }: Arguments) =>
     event.type === 'heartbeat' && compareBallots(event.ballot, context.highestSeen) < 0,
   outranks: ({ context, event }: Arguments) => 'ballot' in event && preempts(event.ballot, context.ballot),
@@ -149,7 +150,7 @@ export const actions = {
     context.highestSeen = event.ballot;
     context.timeouts.follow(event.ballot.leader);
     context.backOff = 1;
-    return announceLeader(context, event.ballot);
+    return announceLeader(context, event.isScouting ? undefined : event.ballot);
   },
 
   clearLeader({ context }: OnlyContext): Effect[] {
@@ -184,8 +185,8 @@ export const actions = {
   },
 
   /**
-   * Confirms that this node suspects the leader too. The reply depends on no persistent state, so it does not
-   * wait for the flush.
+   * Confirms that this node suspects the leader too, or prefers the candidate. The reply depends on no persistent
+   * state, so it does not wait for the flush.
    */
   grantPreVote({ context, event }: Arguments): Effect {
     assertEvent(event, 'canvass');
@@ -216,6 +217,16 @@ export const actions = {
 
   stopScout({ context }: OnlyContext): Effect {
     return stop('scout', keyOf(context.ballot));
+  },
+
+  /**
+   * Keeps the other nodes from starting ballots of their own. Phase 1 may outlast their election timeout, if the
+   * acceptors have large pvalues. The heartbeat waits for the flush, so a candidate whose disk has stopped falls silent.
+   */
+  announceBallot({ context }: OnlyContext): Effect[] {
+    return peersOf(context).map((peer) =>
+      send<Heartbeat>(peer, { ...heartbeatOf(context), isScouting: true }),
+    );
   },
 
   announceSelf({ context }: OnlyContext): Effect[] {

@@ -1,5 +1,6 @@
 import { type Address, addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { ARRIVAL_REPORT_MS, type TimeLimit } from '../../../actors/core/timeouts.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
 import { judgeData } from '../../replication/agreement/replica-agreement.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
@@ -20,6 +21,11 @@ import { noteReceiver, releaseTail } from './snapshot-receivers.ts';
 
 /** Limits how long a replica waits before it turns from a replica that has stopped to another one. */
 const PATIENCE_ROUNDS_MAX = 128;
+/** Before this time, a host may not have reported yet that a large response is arriving. */
+const PATIENCE_MS_MIN = 2 * ARRIVAL_REPORT_MS;
+
+/** The length of a round, in which a request for decisions gets its response. */
+export const LAG: TimeLimit = { awaits: 'majority', awaitsTransfers: true, maxMs: 4000 };
 
 /**
  * A lagging replica catches up from another replica's decisions while they are available, and otherwise from
@@ -87,11 +93,12 @@ export const actions = {
    * and eventually turns to another one, because they may be down.
    */
   askDecisions({ context }: OnlyContext): Effect[] {
-    const { catchUp } = context;
+    const { catchUp, timeouts, settings } = context;
     if (catchUp.awaited.size === 0) return askNext(context);
     catchUp.waitedRounds += 1;
     const probes = Array.from(catchUp.awaited, (other) => probe(catchUp.requests, other));
     if (catchUp.waitedRounds < catchUp.patienceRounds) return probes;
+    if (catchUp.waitedRounds * timeouts.limitMs(LAG, settings.lagMs) < PATIENCE_MS_MIN) return probes;
     const request = askNext(context);
     if (request.length > 0)
       catchUp.patienceRounds = catchUp.waitedRounds + Math.min(catchUp.waitedRounds * 2, PATIENCE_ROUNDS_MAX);
@@ -153,6 +160,7 @@ export const actions = {
 
 /** Asks `preferred`, or else the next replica in turn, if it is ahead and has no unanswered request. */
 function askNext(context: PaxosReplicaContext, preferred?: Address): Effect[] {
+  if (isLevelWithLeader(context)) return [];
   const { peers, state, catchUp } = context;
   const others = otherReplicas(context);
   const start = catchUp.askedLast === undefined ? 0 : others.indexOf(catchUp.askedLast) + 1;
@@ -166,6 +174,15 @@ function askNext(context: PaxosReplicaContext, preferred?: Address): Effect[] {
   catchUp.awaited.add(source);
   catchUp.requests = withRequest(catchUp.requests, source);
   return [send<CatchUp>(source, { type: 'catchUp', fromSlot: state.applied + 1 })];
+}
+
+/**
+ * Returns whether the missing decisions are still on their way from the leader. Links keep their order, so the leader's
+ * report that it has applied a slot arrives after the proposal and the decision, unless those are lost.
+ */
+function isLevelWithLeader({ leader, peers, state, log }: PaxosReplicaContext): boolean {
+  const report = leader === undefined ? undefined : peers.get(leader);
+  return report !== undefined && Math.max(report.applied, log.highest) <= state.applied;
 }
 
 function resetCatchUp(catchUp: CatchUpState): void {

@@ -21,7 +21,10 @@ import { retainApplied } from './snapshot-receivers.ts';
 export const actions = {
   noteAccepted({ context, event }: Arguments): void {
     assertEvent(event, 'accepted');
-    notePvalue(context.log, pvalueOf(event), context.state.applied);
+    const { log, state } = context;
+    if (event.isUnstored && event.slot > state.applied)
+      log.unprovenSlot = Math.max(log.unprovenSlot, event.slot);
+    notePvalue(log, pvalueOf(event), state.applied);
   },
 
   learn({ context, event }: Arguments): void {

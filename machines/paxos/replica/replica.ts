@@ -140,6 +140,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
           on: {
             query: { actions: 'holdQuery' },
             decision: { actions: ['learn', 'applyDecided'] },
+            accepted: { actions: ['noteAccepted', 'applyDecided'] },
             decisions: {
               guard: 'hasNewDecisions',
               actions: ['learnMany', 'applyDecided', 'askMoreDecisions'],
@@ -165,6 +166,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
             query: { actions: 'answerOrConfirm' },
             status: { actions: 'report' },
             decision: { actions: ['learn', 'applyDecided'] },
+            accepted: { actions: ['noteAccepted', 'applyDecided'] },
             decisions: {
               guard: 'hasNewDecisions',
               actions: ['learnMany', 'applyDecided', 'askMoreDecisions'],

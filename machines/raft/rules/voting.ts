@@ -1,3 +1,4 @@
+import { nodeOf, type Received } from '../../../actors/core/address.ts';
 import { SILENCE } from '../../../actors/core/timeouts.ts';
 import type { Member } from '../configuration.ts';
 import type { Position } from '../log.ts';
@@ -25,19 +26,24 @@ export function hasVoteLeft(
 }
 
 /**
- * Pre-vote (thesis, section 9.6). A server grants a pre-vote for a newer term if it has no active leader. The statechart
- * also requires {@link isUpToDate}. Granting a pre-vote changes no state.
+ * Pre-vote (thesis, section 9.6). A server grants a pre-vote for a newer term if it has no active leader, or prefers
+ * the candidate. The statechart also requires {@link isUpToDate}. Granting a pre-vote changes no state.
  */
-export function wantsElection(server: ServerContext, { term }: PreVote): boolean {
-  return term > server.term && !hasActiveLeader(server);
+export function wantsElection(server: ServerContext, { term, from }: Received<PreVote>): boolean {
+  if (term <= server.term) return false;
+  return !hasActiveLeader(server) || server.timeouts.prefers(nodeOf(from));
 }
 
 /**
  * Disruptive servers (thesis, section 4.2.3). While a leader is active, a server ignores vote requests and
- * does not adopt their term. An election that the leader itself requested is exempt.
+ * does not adopt their term. An election that the leader itself requested is exempt. A preferred candidate waits
+ * only for the setting of the election timeout, on which a lease may rely.
  */
-export function isDisruptive(server: ServerContext, { isTransfer }: RequestVote): boolean {
-  return !isTransfer && hasActiveLeader(server);
+export function isDisruptive(server: ServerContext, { isTransfer, from }: Received<RequestVote>): boolean {
+  if (isTransfer) return false;
+  const { timeouts, clock, leaderContactMs, settings } = server;
+  if (timeouts.prefers(nodeOf(from))) return clock.now() - leaderContactMs < settings.electionTimeoutMs;
+  return hasActiveLeader(server);
 }
 
 /**

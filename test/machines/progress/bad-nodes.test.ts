@@ -73,6 +73,37 @@ for (const protocol of LOGS) {
       await log.finish(log.store.put('key', 'value'), 2000);
     });
 
+    for (const [count, bytes] of [
+      [10, 50_000],
+      [500, 1000],
+    ] as const)
+      it(`replaces a hung leader whose values of ${bytes} bytes are still queued on a slow link`, async () => {
+        await using log = await startLog(
+          protocol,
+          protocol === 'raft' ? { settings: { reads: 'lease' } } : {},
+        );
+        const leader = await log.leader();
+        log.world.throttle(String(leader), String((leader + 2) % 3), 50);
+        for (let write = 0; write < count; write++) await log.finish(log.store.put('key', 'x'.repeat(bytes)));
+        await log.pass(3000);
+        log.world.pause(String(leader), 1e6);
+        await log.finish(log.store.put('key', 'value'), 1000);
+        await log.finish(log.cluster.crash(leader));
+      });
+
+    it('sends no copy of a value to a follower that is still receiving it from the leader', async () => {
+      await using log = await startLog(protocol);
+      const leader = await log.leader();
+      const [fast, slow] = [(leader + 1) % 3, (leader + 2) % 3];
+      log.world.throttle(String(leader), String(slow), 200);
+      const [fromLeader, fromFollower] = [log.countBytes(String(leader)), log.countBytes(String(fast))];
+      const value = 'x'.repeat(500_000);
+      await log.finish(log.store.put('key', value));
+      await log.pass(4000);
+      expect(fromLeader.bytes + fromFollower.bytes).to.be.below(2.5 * value.length);
+      expect(await log.finish(log.store.get('key', { consistency: 'stale', node: slow }))).to.equal(value);
+    });
+
     it('warns if the link to a node stays congested', async () => {
       await using log = await startLog(protocol, { settings: { heartbeatMs: 60 } });
       for (const other of ['0', '1']) log.world.throttle(other, '2', 100);

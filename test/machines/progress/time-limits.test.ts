@@ -120,3 +120,39 @@ describe('two-phase commit on links that are slower than `voteTimeoutMs`', () =>
     await finish(cluster.close());
   });
 });
+
+describe('a Multi-Paxos candidate whose phase 1 outlasts the election timeout', () => {
+  it('is not preempted by the nodes that are sending their pvalues to it', async () => {
+    for (const seed of [1, 2, 3]) {
+      await using log = await startLog('paxos', { nodes: 5, seed });
+      const leader = await log.leader();
+      const before = (await log.finish(log.cluster.report(leader)))!.leader.term;
+      // All followers accept the value, but the leader never learns that.
+      for (const node of log.world.nodes) log.world.linkOneWay(node, String(leader), false);
+      const written = log.store.put('key', 'x'.repeat(500_000), { timeoutMs: 60_000 });
+      await log.pass(20);
+      for (const from of log.world.nodes) for (const to of log.world.nodes) log.world.throttle(from, to, 200);
+      await log.finish(log.cluster.crash(leader));
+      await log.finish(written, 12_000);
+      const after = (await log.finish(log.cluster.report(await log.leader())))!.leader.term;
+      expect(after).to.equal(before + 1);
+    }
+  });
+});
+
+describe('Raft candidates whose pre-votes cross on a slow link', () => {
+  it('do not split the votes', async () => {
+    for (let seed = 1; seed <= 8; seed++) {
+      await using log = await startLog('raft', { seed });
+      await log.delay(200);
+      await log.pass(3000);
+      await log.finish(log.store.put('key', 'before'));
+      const leader = await log.leader();
+      const before = (await log.finish(log.cluster.report(leader)))!.leader.term;
+      await log.finish(log.cluster.crash(leader));
+      await log.finish(log.store.put('key', 'after'));
+      const after = (await log.finish(log.cluster.report(await log.leader())))!.leader.term;
+      expect(after, `seed ${seed}`).to.equal(before + 1);
+    }
+  });
+});
