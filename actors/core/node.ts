@@ -229,7 +229,7 @@ export class Node {
       this.#requestTurn();
       return;
     }
-    this.#timeouts.noteTransfer(from);
+    this.#timeouts.noteTransfer(from, 'from');
     this.#post(from, [envelope]);
   }
 
@@ -437,7 +437,7 @@ export class Node {
     const { from, message } = envelope;
     const timeouts = this.#timeouts;
     if (timeouts !== undefined && message.type === 'peerBusy') timeouts.extend((message as PeerBusy).bytes);
-    else if (message.type === 'synod.receiving') timeouts?.noteTransfer(nodeOf(from));
+    else if (message.type === 'synod.receiving') timeouts?.noteTransfer(nodeOf(from), 'to');
     else if (message.type === 'synod.probe') this.#answerProbe(envelope);
     else if (this.#isClientQuery(envelope)) this.#answerClient(envelope);
     else return false;

@@ -21,15 +21,15 @@ const GROWN_MS_MAX = 1000;
 /** No measurement stretches the random delay before an election further. */
 const SPREAD_MS_MAX = 3000;
 
-/** A leader is remote if its round trip takes at least this long, and this many times as long as a candidate's response. */
-const REMOTE = { roundTripMs: 1000, factor: 4 };
+/** A leader is remote if its round trip takes at least this long, and this many times as long as another node's response. */
+const REMOTE = { roundTripMs: 2000, factor: 4 };
 
 /** While a frame is arriving slowly, its host reports that at this interval. */
 export const ARRIVAL_REPORT_MS = 50;
 /** A transfer counts as stalled after this long without such a report, in addition to the peer's response time. */
 export const STALLED_MS = 5 * ARRIVAL_REPORT_MS;
 /** Limits how long a transfer can hide a failure. */
-const TRANSFER_MS_MAX = 60_000;
+export const TRANSFER_MS_MAX = 60_000;
 
 /**
  * Announces that the sender is about to process this many bytes, and may be silent meanwhile. The receiving node
@@ -120,6 +120,8 @@ export class Timeouts {
   readonly #failures = new Map<TimeLimit, number>();
   /** When a transfer to or from each peer last made progress. */
   readonly #transferredMs = new Map<string, number>();
+  /** Like `#transferredMs`, but only for the transfers from each peer. Only those delay a leader's heartbeats. */
+  readonly #arrivedMs = new Map<string, number>();
   /** The length and the end of the latest extension. */
   #extensionMs = 0;
   #untilMs = Number.NEGATIVE_INFINITY;
@@ -172,19 +174,23 @@ export class Timeouts {
     if (this.#failures.size > 0) this.#failures.clear();
   }
 
-  /**
-   * Returns whether a candidate responds much faster than the leader. The messages that still arrive from the leader
-   * may then have waited in a queue since it failed. If it has not failed, the candidate is the better leader.
-   */
-  prefers(candidate: string): boolean {
+  /** Returns whether a peer responds much faster than the leader, whose messages may therefore be old when they arrive. */
+  isCloserThanLeader(peer: string): boolean {
     const leaderMs = this.times.roundTripMsOf(this.#leader);
-    if (leaderMs < REMOTE.roundTripMs || this.times.roundTripMsOf(candidate) === 0) return false;
-    return leaderMs > REMOTE.factor * this.times.responseMsOf(candidate);
+    if (leaderMs < REMOTE.roundTripMs || this.times.roundTripMsOf(peer) === 0) return false;
+    return leaderMs > REMOTE.factor * this.times.responseMsOf(peer);
+  }
+
+  /** Returns whether a frame is crossing the slow link to or from a peer. */
+  isTransferringWith(peer: string): boolean {
+    const nowMs = this.#clock.now();
+    return this.#transferEndMs(WORK, nowMs, peer) > nowMs;
   }
 
   /** Notes that a part of a frame has crossed the link to or from a peer. */
-  noteTransfer(peer: string): void {
+  noteTransfer(peer: string, direction: 'to' | 'from'): void {
     this.#transferredMs.set(peer, this.#clock.now());
+    if (direction === 'from') this.#arrivedMs.set(peer, this.#clock.now());
   }
 
   /** Returns the current length of a time limit. `peer` replaces the peers that the limit awaits. */
@@ -272,7 +278,7 @@ export class Timeouts {
     if (!awaitsTransfers || this.#transferredMs.size === 0) return endMs;
     if (awaitsTransfers === 'ofMajority' && !this.#isMajorityInContact) return endMs;
     const only = peer ?? (awaits === 'leader' ? this.#leader : undefined);
-    for (const [other, transferredMs] of this.#transferredMs) {
+    for (const [other, transferredMs] of awaits === 'leader' ? this.#arrivedMs : this.#transferredMs) {
       if (only !== undefined && other !== only) continue;
       // Links keep their order, so the frames that follow a later round trip delay nothing that the limit awaits.
       if (this.times.hasEchoed(other, sinceMs + STALLED_MS)) continue;

@@ -60,6 +60,7 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     voteTimeoutMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs,
     firstLeaderMs: ({ context }: OnlyContext) =>
       Math.min(context.settings.electionTimeoutMs * 10, FIRST_LEADER_MS_MAX),
+    announcingMs: elections.announcingMs,
     scoutingMs: ({ context }: OnlyContext) => scoutingMs(context.settings),
     quorumMs: ({ context }: OnlyContext) => quorumMs(context.settings),
     patienceMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs / (followers.WAITS_MAX + 1),

@@ -133,11 +133,16 @@ export type Collect = { readonly type: 'collect'; readonly floor: Slot };
 // Messages between leaders.
 
 /** Asserts that the sender is the leader of this ballot or, with `isScouting`, that it is running phase 1 for it. */
-export type Heartbeat = { readonly type: 'heartbeat'; readonly ballot: Ballot; readonly isScouting?: true };
+export type Heartbeat = {
+  readonly type: 'heartbeat';
+  readonly ballot: Ballot;
+  readonly applied: Slot;
+  readonly isScouting?: true;
+};
 /** A reply to a heartbeat: the sender knows of a higher ballot that has no active leader. */
 export type Objection = { readonly type: 'objection'; readonly ballot: Ballot };
-/** Pre-vote request: asks whether the receiver also suspects the leader. */
-export type Canvass = { readonly type: 'canvass'; readonly round: number };
+/** Pre-vote request: asks whether the receiver also suspects the leader. `leaderApplied` is from the last heartbeat. */
+export type Canvass = { readonly type: 'canvass'; readonly round: number; readonly leaderApplied: Slot };
 export type CanvassReply = { readonly type: 'canvassReply'; readonly round: number; readonly ballot: Ballot };
 
 // Messages between replicas and leaders.

@@ -10,7 +10,14 @@ import { configurationIndex, configurationOf, lastIndex, lastPosition } from './
 import type { PreVote, PreVoteReply, RequestVote, VoteReply } from './messages.ts';
 import { hasRoomInRing, memberRecord, voteRecord } from './records.ts';
 import { adoptTerm } from './rules/term.ts';
-import { hasActiveLeader, hasVoteLeft, isDisruptive, isUpToDate, wantsElection } from './rules/voting.ts';
+import {
+  hasActiveLeader,
+  hasVoteLeft,
+  isDisruptive,
+  isPreferred,
+  isUpToDate,
+  wantsElection,
+} from './rules/voting.ts';
 import {
   type Arguments,
   hasQuorum,
@@ -183,7 +190,7 @@ export const guards = {
     event.type === 'peerDown' && event.peer === context.leader && context.settings.reads !== 'lease',
   isDisruptive: ({ context, event }: Arguments) =>
     event.type === 'requestVote' && isDisruptive(context, event),
-  isPreferred: ({ context, event }: Arguments) => context.timeouts.prefers(nodeOf(event.from)),
+  isPreferred: ({ context, event }: Arguments) => event.type === 'requestVote' && isPreferred(context, event),
   hasVoteLeft: ({ context, event }: Arguments) =>
     event.type === 'requestVote' && hasVoteLeft(context, senderOf(event), event),
   wantsElection: ({ context, event }: Arguments) => event.type === 'preVote' && wantsElection(context, event),

@@ -297,7 +297,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
     requestVote: [
       // In the new term, the server rejects the leader's queued messages. So it can vote when the candidate asks again.
       {
-        guard: and(['isDisruptive', 'isPreferred', 'isNewerTerm', 'isUpToDate']),
+        guard: and(['isDisruptive', 'isPreferred', 'isNewerTerm']),
         target: '.follower.following',
         actions: 'adoptTerm',
       },

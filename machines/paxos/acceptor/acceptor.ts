@@ -199,8 +199,8 @@ function accept({ context, event }: Arguments): readonly Effect[] {
     context.ballot = ballot;
     effects.push(persist(promiseRecord(ballot)));
   }
-  // A slot below the floor is already decided, with the same batch (PMMC, invariant C1). If the link from the leader is
-  // slow, the local replica has not applied it yet.
+  // A slot below the floor is already decided. If the link from the leader is slow, the local replica has not applied
+  // it yet, and can tell by the ballot whether this is the decided batch (PMMC, invariant C2).
   if (slot < context.floor)
     return [
       ...effects,

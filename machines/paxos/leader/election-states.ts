@@ -95,19 +95,33 @@ export const electionStates = {
   scouting: {
     entry: 'startScout',
     exit: 'stopScout',
-    initial: 'waiting',
+    type: 'parallel',
     states: {
-      /** The limit counts the time since the last page of pvalues. */
-      waiting: {
+      pages: {
+        initial: 'waiting',
+        states: {
+          /** The limit counts the time since the last page of pvalues. */
+          waiting: {
+            on: { scouted: { target: 'waiting', reenter: true } },
+            after: { scoutingMs: { target: '#suspecting', actions: 'backOff' } },
+          },
+        },
+      },
+      heartbeats: {
         initial: 'announcing',
         states: {
           announcing: {
-            entry: 'announceBallot',
-            after: { heartbeatMs: { target: 'announcing', reenter: true } },
+            initial: 'sending',
+            states: {
+              sending: {
+                entry: 'announceBallot',
+                after: { heartbeatMs: { target: 'sending', reenter: true } },
+              },
+            },
+            after: { announcingMs: 'silent' },
           },
+          silent: {},
         },
-        on: { scouted: { target: 'waiting', reenter: true } },
-        after: { scoutingMs: { target: '#suspecting', actions: 'backOff' } },
       },
     },
     on: { heartbeat: { guard: 'outranks', target: 'preempted', actions: 'followLeader' } },

@@ -4,6 +4,7 @@ import type { DoneEvent } from '../../../actors/core/effects.ts';
 import { type Effect, send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
 import type { PeerDown } from '../../../actors/core/program.ts';
 import { Timeouts } from '../../../actors/core/timeouts.ts';
+import { doubledMs } from '../../../actors/support/back-off.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { Agreement } from '../../replication/agreement/agreement.ts';
 import type { Leadership } from '../../replication/replica-messages.ts';
@@ -30,6 +31,8 @@ export type LeaderEvent = Received<LeaderMessage> | DoneEvent<ScoutOutcome | Com
 // `canvassReply`.
 
 const BACK_OFF_MAX = 8;
+/** See {@link announcingMs}. */
+const ANNOUNCING_MS = { min: 2000, max: 64_000 };
 
 // In the constants below, a round is the interval between two reports from the local replica (`progressMs`).
 
@@ -69,6 +72,10 @@ export interface ElectionContext {
   ballot: Ballot;
   /** The highest ballot that this node has seen. */
   highestSeen: Ballot;
+  /** The round of the last ballot that is known to have had an active leader. */
+  ledRound: number;
+  /** The slot in the last heartbeat of an active leader. */
+  leaderApplied: Slot;
   applied: Slot;
   roundsWithoutQuorum: number;
   roundsWithoutProgress: number;
@@ -95,6 +102,8 @@ export function newElectionContext({ promised, ...input }: ElectionInput) {
     isFirstLeader: input.isFirstLeader,
     ballot: promised,
     highestSeen: promised,
+    ledRound: promised.round,
+    leaderApplied: 0,
     floor: input.floor,
     hasResigned: false,
     roundsWithoutQuorum: 0,
@@ -127,7 +136,14 @@ export const guards = {
     event.type === 'heartbeat' && compareBallots(event.ballot, context.highestSeen) >= 0,
   isOfLeader: ({ context, event }: Arguments) =>
     event.type === 'peerDown' && event.peer === context.highestSeen.leader,
-  isPreferred: ({ context, event }: Arguments) => context.timeouts.prefers(nodeOf(event.from)),
+  /**
+   * A candidate that has a later heartbeat has received everything that still reaches this node from the leader, and then
+   * nothing. So a node whose link from the leader has a long queue does not trust those heartbeats.
+   */
+  isPreferred: ({ context, event }: Arguments) =>
+    event.type === 'canvass' &&
+    context.timeouts.isCloserThanLeader(nodeOf(event.from)) &&
+    event.leaderApplied > context.leaderApplied,
   isOutdated: ({ context, event }: Arguments) =>
     event.type === 'heartbeat' && compareBallots(event.ballot, context.highestSeen) < 0,
   outranks: ({ context, event }: Arguments) => 'ballot' in event && preempts(event.ballot, context.ballot),
@@ -149,8 +165,11 @@ export const actions = {
     assertEvent(event, 'heartbeat');
     context.highestSeen = event.ballot;
     context.timeouts.follow(event.ballot.leader);
+    if (event.isScouting) return announceLeader(context, undefined);
+    context.leaderApplied = event.applied;
+    context.ledRound = event.ballot.round;
     context.backOff = 1;
-    return announceLeader(context, event.isScouting ? undefined : event.ballot);
+    return announceLeader(context, event.ballot);
   },
 
   clearLeader({ context }: OnlyContext): Effect[] {
@@ -180,7 +199,11 @@ export const actions = {
 
   /** Sends pre-vote requests without waiting for the flush, because they depend on no persistent state. */
   requestPreVotes({ context }: OnlyContext): Effect[] {
-    const message: Canvass = { type: 'canvass', round: context.preVoteRound };
+    const message: Canvass = {
+      type: 'canvass',
+      round: context.preVoteRound,
+      leaderApplied: context.leaderApplied,
+    };
     return peersOf(context).map((peer) => sendEarly(peer, message));
   },
 
@@ -231,6 +254,7 @@ export const actions = {
 
   announceSelf({ context }: OnlyContext): Effect[] {
     context.backOff = 1;
+    context.ledRound = context.ballot.round;
     context.timeouts.follow(context.node);
     return announceLeader(context, context.ballot);
   },
@@ -287,6 +311,14 @@ export const actions = {
   },
 };
 
+/**
+ * Returns how long a candidate announces its ballot. A candidate on a slow link must not keep the others waiting. But all
+ * links may be slow, so the time doubles with each ballot that has failed.
+ */
+export function announcingMs({ context: { ballot, ledRound } }: OnlyContext): number {
+  return doubledMs(ANNOUNCING_MS.min, Math.max(0, ballot.round - ledRound - 1), ANNOUNCING_MS.max);
+}
+
 export function others({ node, nodes }: Pick<ElectionContext, 'node' | 'nodes'>): string[] {
   return nodes.filter((other) => other !== node);
 }
@@ -328,8 +360,8 @@ function isSilent({ roundsWithoutProgress, extraRounds }: ElectionContext): bool
   return rounds >= 0 && rounds % (ROUNDS_WITHOUT_PROGRESS_MAX + silentRounds) < silentRounds;
 }
 
-function heartbeatOf({ ballot }: ElectionContext): Heartbeat {
-  return { type: 'heartbeat', ballot };
+function heartbeatOf({ ballot, applied }: ElectionContext): Heartbeat {
+  return { type: 'heartbeat', ballot, applied };
 }
 
 function hasQuorum({ nodes }: ElectionContext, { activePeers }: { readonly activePeers: number }): boolean {

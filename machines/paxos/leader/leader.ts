@@ -42,6 +42,7 @@ export const leader: Statechart<LeaderContext, LeaderEvent, LeaderInput> = setup
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     firstLeaderMs: ({ context }: OnlyContext) => context.settings.electionTimeoutMs * 10,
     preVoteMs: ({ context }: OnlyContext) => context.settings.retryMs,
+    announcingMs: elections.announcingMs,
     scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5,
   },
 }).createMachine({

@@ -1,6 +1,6 @@
 import { type Address, addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
-import { ARRIVAL_REPORT_MS, type TimeLimit } from '../../../actors/core/timeouts.ts';
+import { ARRIVAL_REPORT_MS, type TimeLimit, TRANSFER_MS_MAX } from '../../../actors/core/timeouts.ts';
 import { assertEvent } from '../../../actors/xstate/library.ts';
 import { judgeData } from '../../replication/agreement/replica-agreement.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
@@ -25,7 +25,7 @@ const PATIENCE_ROUNDS_MAX = 128;
 const PATIENCE_MS_MIN = 2 * ARRIVAL_REPORT_MS;
 
 /** The length of a round, in which a request for decisions gets its response. */
-export const LAG: TimeLimit = { awaits: 'majority', awaitsTransfers: true, maxMs: 4000 };
+export const LAG: TimeLimit = { awaits: 'majority', maxMs: 4000 };
 
 /**
  * A lagging replica catches up from another replica's decisions while they are available, and otherwise from
@@ -98,7 +98,9 @@ export const actions = {
     catchUp.waitedRounds += 1;
     const probes = Array.from(catchUp.awaited, (other) => probe(catchUp.requests, other));
     if (catchUp.waitedRounds < catchUp.patienceRounds) return probes;
-    if (catchUp.waitedRounds * timeouts.limitMs(LAG, settings.lagMs) < PATIENCE_MS_MIN) return probes;
+    const isArriving = [...catchUp.awaited].some((other) => timeouts.isTransferringWith(nodeOf(other)));
+    const waitedMs = catchUp.waitedRounds * timeouts.limitMs(LAG, settings.lagMs);
+    if (waitedMs < (isArriving ? TRANSFER_MS_MAX : PATIENCE_MS_MIN)) return probes;
     const request = askNext(context);
     if (request.length > 0)
       catchUp.patienceRounds = catchUp.waitedRounds + Math.min(catchUp.waitedRounds * 2, PATIENCE_ROUNDS_MAX);
@@ -160,15 +162,19 @@ export const actions = {
 
 /** Asks `preferred`, or else the next replica in turn, if it is ahead and has no unanswered request. */
 function askNext(context: PaxosReplicaContext, preferred?: Address): Effect[] {
-  if (isLevelWithLeader(context)) return [];
-  const { peers, state, catchUp } = context;
+  const { peers, state, catchUp, timeouts } = context;
   const others = otherReplicas(context);
   const start = catchUp.askedLast === undefined ? 0 : others.indexOf(catchUp.askedLast) + 1;
-  const source = [
+  const sources = [
     ...(preferred === undefined ? [] : [preferred]),
     ...others.slice(start),
     ...others.slice(0, start),
-  ].find((other) => !catchUp.awaited.has(other) && (peers.get(nodeOf(other))?.applied ?? 0) > state.applied);
+  ].filter(
+    (other) => !catchUp.awaited.has(other) && (peers.get(nodeOf(other))?.applied ?? 0) > state.applied,
+  );
+  // If the leader's link carries less than the clients write, a closer replica is the only way to keep up.
+  const closer = sources.find((other) => timeouts.isCloserThanLeader(nodeOf(other)));
+  const source = closer ?? (isLevelWithLeader(context) ? undefined : sources[0]);
   if (source === undefined) return [];
   catchUp.askedLast = source;
   catchUp.awaited.add(source);

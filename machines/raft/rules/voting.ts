@@ -1,7 +1,7 @@
 import { nodeOf, type Received } from '../../../actors/core/address.ts';
 import { SILENCE } from '../../../actors/core/timeouts.ts';
 import type { Member } from '../configuration.ts';
-import type { Position } from '../log.ts';
+import { lastPosition, type Position } from '../log.ts';
 import type { PreVote, RequestVote } from '../messages.ts';
 import type { ServerContext } from '../server-context.ts';
 
@@ -29,9 +29,20 @@ export function hasVoteLeft(
  * Pre-vote (thesis, section 9.6). A server grants a pre-vote for a newer term if it has no active leader, or prefers
  * the candidate. The statechart also requires {@link isUpToDate}. Granting a pre-vote changes no state.
  */
-export function wantsElection(server: ServerContext, { term, from }: Received<PreVote>): boolean {
-  if (term <= server.term) return false;
-  return !hasActiveLeader(server) || server.timeouts.prefers(nodeOf(from));
+export function wantsElection(server: ServerContext, request: Received<PreVote>): boolean {
+  if (request.term <= server.term) return false;
+  return !hasActiveLeader(server) || isPreferred(server, request);
+}
+
+/**
+ * A candidate with a longer log has received everything that still reaches this server from the leader, and then nothing.
+ * So a server whose link from the leader has a long queue does not trust those messages.
+ */
+export function isPreferred(
+  { timeouts, log }: ServerContext,
+  { from, last }: Received<PreVote | RequestVote>,
+): boolean {
+  return timeouts.isCloserThanLeader(nodeOf(from)) && !isUpToDate(lastPosition(log), last);
 }
 
 /**
@@ -39,10 +50,10 @@ export function wantsElection(server: ServerContext, { term, from }: Received<Pr
  * does not adopt their term. An election that the leader itself requested is exempt. A preferred candidate waits
  * only for the setting of the election timeout, on which a lease may rely.
  */
-export function isDisruptive(server: ServerContext, { isTransfer, from }: Received<RequestVote>): boolean {
-  if (isTransfer) return false;
-  const { timeouts, clock, leaderContactMs, settings } = server;
-  if (timeouts.prefers(nodeOf(from))) return clock.now() - leaderContactMs < settings.electionTimeoutMs;
+export function isDisruptive(server: ServerContext, request: Received<RequestVote>): boolean {
+  if (request.isTransfer) return false;
+  const { clock, leaderContactMs, settings } = server;
+  if (isPreferred(server, request)) return clock.now() - leaderContactMs < settings.electionTimeoutMs;
   return hasActiveLeader(server);
 }
 

@@ -69,7 +69,7 @@ describe('a measured time limit', () => {
   it('lasts while a frame is crossing a link, and expires when the transfer stalls', () => {
     const { timeouts, pass } = measuring();
     pass(5000);
-    timeouts.noteTransfer('b');
+    timeouts.noteTransfer('b', 'from');
     expect(timeouts.hasExpired(WORK, SETTING_MS, 0)).to.equal(false);
     pass(STALLED_MS);
     expect(timeouts.hasExpired(WORK, SETTING_MS, 0)).to.equal(true);
@@ -79,7 +79,7 @@ describe('a measured time limit', () => {
     const { timeouts, pass, hear } = measuring();
     pass(5000);
     hear('b', 10);
-    timeouts.noteTransfer('b');
+    timeouts.noteTransfer('b', 'from');
     expect(timeouts.hasExpired(WORK, SETTING_MS, 0)).to.equal(true);
   });
 });

@@ -104,6 +104,22 @@ for (const protocol of LOGS) {
       expect(await log.finish(log.store.get('key', { consistency: 'stale', node: slow }))).to.equal(value);
     });
 
+    it('keeps its leader if one link fails while the others have long queues', async () => {
+      await using log = await startLog(protocol);
+      const termOf = async (node: number) => (await log.finish(log.cluster.report(node)))!.leader.term;
+      const leader = await log.leader();
+      const term = await termOf(leader);
+      const [cutOff, other] = [(leader + 1) % 3, (leader + 2) % 3];
+      log.world.throttle(String(leader), String(other), 100);
+      await log.cluster.disconnect(leader, cutOff);
+      const write = async (key: string) => {
+        for (let count = 0; count < 3; count++)
+          await log.store.put(key, 'x'.repeat(300_000), { timeoutMs: 60_000 });
+      };
+      await log.finish(Promise.all(['a', 'b'].map(write)));
+      expect([await log.leader(), await termOf(leader)]).to.deep.equal([leader, term]);
+    });
+
     it('warns if the link to a node stays congested', async () => {
       await using log = await startLog(protocol, { settings: { heartbeatMs: 60 } });
       for (const other of ['0', '1']) log.world.throttle(other, '2', 100);
@@ -129,3 +145,17 @@ for (const protocol of LOGS) {
     });
   });
 }
+
+describe('a Paxos follower whose link from the leader carries less than the clients write', () => {
+  it('keeps up through another follower', async () => {
+    await using log = await startLog('paxos');
+    log.world.throttle('0', '2', 50);
+    for (let count = 0; count < 120; count++) {
+      await log.finish(log.store.put('key', `${count}`.padEnd(10_000)));
+      await log.pass(100);
+    }
+    await log.pass(200);
+    const value = await log.finish(log.store.get('key', { consistency: 'stale', node: 2 }));
+    expect(value?.trimEnd()).to.equal('119');
+  });
+});

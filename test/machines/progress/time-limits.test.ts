@@ -129,13 +129,25 @@ describe('a Multi-Paxos candidate whose phase 1 outlasts the election timeout', 
       const before = (await log.finish(log.cluster.report(leader)))!.leader.term;
       // All followers accept the value, but the leader never learns that.
       for (const node of log.world.nodes) log.world.linkOneWay(node, String(leader), false);
-      const written = log.store.put('key', 'x'.repeat(500_000), { timeoutMs: 60_000 });
+      const written = log.store.put('key', 'x'.repeat(300_000), { timeoutMs: 60_000 });
       await log.pass(20);
       for (const from of log.world.nodes) for (const to of log.world.nodes) log.world.throttle(from, to, 200);
       await log.finish(log.cluster.crash(leader));
       await log.finish(written, 12_000);
       const after = (await log.finish(log.cluster.report(await log.leader())))!.leader.term;
       expect(after).to.equal(before + 1);
+    }
+  });
+
+  it('keeps the others waiting only briefly if its own links are the slow ones', async () => {
+    for (const slow of ['1', '2', '3', '4']) {
+      await using log = await startLog('paxos', { nodes: 5 });
+      for (const node of log.world.nodes) log.world.linkOneWay(node, '0', false);
+      const written = log.store.put('key', 'x'.repeat(500_000));
+      await log.pass(20);
+      for (const from of log.world.nodes) log.world.throttle(from, slow, 20);
+      await log.finish(log.cluster.crash(0));
+      await log.finish(written, 4000);
     }
   });
 });

@@ -307,7 +307,7 @@ describe('the acceptor', () => {
       collect(5);
       const effects = p2a(HIGH, 2);
       expect(receivers(effects, 'p2b')).to.deep.equal([COMMANDER]);
-      expect(receivers(effects, 'accepted')).to.deep.equal([]);
+      expect(sent(effects, 'accepted')[0]![1]).to.include({ slot: 2, isUnstored: true });
       expect(sent(p1a(HIGH))[0]![1]).to.deep.include({ accepted: [] });
       expect(sent(restart().p1a(LOW))[0]![1], 'the promise is still persisted').to.deep.include({
         ballot: HIGH,

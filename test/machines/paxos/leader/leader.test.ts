@@ -33,8 +33,10 @@ function leading(overrides: Partial<LeaderInput> = {}) {
   const driver = {
     role,
     receive,
-    heartbeat: (number: Ballot) => receive({ type: 'heartbeat', ballot: number }, `${number.leader}/leader`),
-    canvass: (node: string, round = 1) => receive({ type: 'canvass', round }, `${node}/leader`),
+    heartbeat: (number: Ballot) =>
+      receive({ type: 'heartbeat', ballot: number, applied: 0 }, `${number.leader}/leader`),
+    canvass: (node: string, round = 1) =>
+      receive({ type: 'canvass', round, leaderApplied: 0 }, `${node}/leader`),
     agree: (node: string, round = 1, number = LOWEST_BALLOT) =>
       receive({ type: 'canvassReply', round, ballot: number }, `${node}/leader`),
     object: (node: string, number: Ballot) =>
@@ -254,8 +256,8 @@ describe('the leader (PMMC, figure 7)', () => {
     it('starts phase 1 once a majority also suspects the leader', () => {
       const { role, entered, agree } = preVote();
       expect(sent(entered)).to.deep.equal([
-        ['b/leader', { type: 'canvass', round: 1 }],
-        ['c/leader', { type: 'canvass', round: 1 }],
+        ['b/leader', { type: 'canvass', round: 1, leaderApplied: 0 }],
+        ['c/leader', { type: 'canvass', round: 1, leaderApplied: 0 }],
       ]);
       const effects = agree('c');
       expect(role.is('scouting')).to.equal(true);
@@ -297,7 +299,7 @@ describe('the leader (PMMC, figure 7)', () => {
 
     it('replies to a pre-vote with a heartbeat while it is the active leader', () => {
       expect(sent(active().canvass('c'))).to.deep.equal([
-        ['c/leader', { type: 'heartbeat', ballot: ballot(1, 'a') }],
+        ['c/leader', { type: 'heartbeat', ballot: ballot(1, 'a'), applied: 0 }],
       ]);
     });
 
@@ -610,7 +612,7 @@ describe('the leader (PMMC, figure 7)', () => {
       heartbeat(ballot(60, 'b'));
       role.pass(electionTimeoutMs);
       expect(role.timersMs).to.deep.equal([unit]);
-      receive({ type: 'heartbeat', ballot: ballot(61, 'b') }, 'b/leader');
+      receive({ type: 'heartbeat', ballot: ballot(61, 'b'), applied: 0 }, 'b/leader');
     });
 
     it('stops a scout that finds no majority and suspects the leader again', () => {

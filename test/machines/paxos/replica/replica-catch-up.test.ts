@@ -94,16 +94,14 @@ describe('catch-up of a Multi-Paxos replica', () => {
       const { progress, pass } = replicaOn();
       progress('b', 9);
       progress('c', 9);
-      const asked = new Set([...receivers(pass(lagMs), 'catchUp'), ...receivers(pass(lagMs), 'catchUp')]);
-      expect([...asked]).to.have.members(['b/replica', 'c/replica']);
+      expect(receivers(pass(6 * lagMs), 'catchUp')).to.have.members(['b/replica', 'c/replica']);
     });
 
     it('also tries replicas that are ahead of it but not the furthest', () => {
       const { progress, pass } = replicaOn();
       progress('b', 9);
       progress('c', 8);
-      const asked = new Set([...receivers(pass(lagMs), 'catchUp'), ...receivers(pass(lagMs), 'catchUp')]);
-      expect([...asked]).to.have.members(['b/replica', 'c/replica']);
+      expect(receivers(pass(6 * lagMs), 'catchUp')).to.have.members(['b/replica', 'c/replica']);
     });
 
     it('applies received decisions and keeps requesting from the same replica until it has caught up', () => {
