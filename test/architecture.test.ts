@@ -117,7 +117,11 @@ const NODE_FOLDERS = [
   ...within('src/durable', 'messages logic data shard executor backup programs'),
 ];
 /** The exceptions: the real world of worker threads. */
-const MAY_BE_IMPURE = ['actors/platform/real-time.ts', 'actors/platform/real-timers.ts'];
+const MAY_BE_IMPURE = [
+  'actors/platform/real-time.ts',
+  'actors/platform/real-timers.ts',
+  'actors/platform/ambient.ts',
+];
 
 function sourcesOf(folder: string): string[] {
   return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })

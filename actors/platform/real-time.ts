@@ -11,6 +11,11 @@ import { monotonicNs, nextTick, startImmediate, startTimer, wallClockMs } from '
 /** A pid alone recurs in every container. The threads of a process share the time of its start. */
 export const PROCESS_ID: string = `${process.pid} ${performance.timeOrigin}`;
 
+// `ambient.ts` replaces these functions later.
+const threadMs = performance.now.bind(performance);
+const getRandomValues = crypto.getRandomValues.bind(crypto);
+const randomUUID = crypto.randomUUID.bind(crypto);
+
 /** Longer delays overflow `setTimeout`, which then fires immediately. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
@@ -18,11 +23,11 @@ const DELAY_MS_MAX = 2 ** 31 - 1;
  * The origin of this thread's `performance.now()` on the monotonic clock. `performance.now()` is read first,
  * because its first call takes almost 1 ms.
  */
-const THREAD_START_MS = -performance.now() + monotonicMs();
+const THREAD_START_MS = -threadMs() + monotonicMs();
 
 /** The machine's monotonic clock. Threads agree on it to within the time between two clock reads. */
 export const realClock: Clock = {
-  now: () => THREAD_START_MS + performance.now(),
+  now: () => THREAD_START_MS + threadMs(),
   soon: (run) => {
     startImmediate(run);
   },
@@ -79,17 +84,17 @@ function loopUsageOf(measured: Worker['performance']): { readonly idle: number; 
   // that a waiting thread is never mistaken for a hung one.
   return process.versions.bun === undefined
     ? measured.eventLoopUtilization()
-    : { idle: performance.now(), active: 0 };
+    : { idle: threadMs(), active: 0 };
 }
 
 /** Returns an unpredictable seed. */
 export function freshSeed(): number {
-  return crypto.getRandomValues(new Uint32Array(1))[0]! >>> 1;
+  return getRandomValues(new Uint32Array(1))[0]! >>> 1;
 }
 
 /** Returns a random UUID. */
 export function freshId(): string {
-  return crypto.randomUUID();
+  return randomUUID();
 }
 
 /** Yields to the other pending work on this thread's event loop. */

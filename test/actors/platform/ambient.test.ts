@@ -1,0 +1,75 @@
+import { getRandomValues, randomBytes, randomInt, randomUUID, randomUUIDv7 } from 'node:crypto';
+import { expect } from 'chai';
+import { withAmbient } from '../../../actors/platform/ambient.ts';
+import { freshId, realClock, timeMs } from '../../../actors/platform/real-time.ts';
+import { RandomStream } from '../../../actors/support/random-stream.ts';
+
+const TIME_MS = Date.UTC(2020, 1, 3, 4, 5, 6, 7);
+
+const ambientOf = (seed: string) => ({
+  timeMs: () => TIME_MS,
+  monotonicMs: () => 1500,
+  random: new RandomStream(seed),
+});
+
+const RANDOM_VALUES: Record<string, () => unknown> = {
+  'Math.random': () => Math.random(),
+  'crypto.randomUUID': () => crypto.randomUUID(),
+  'crypto.getRandomValues': () => crypto.getRandomValues(new Uint32Array(4)),
+  randomUUID: () => randomUUID(),
+  randomUUIDv7: () => randomUUIDv7(),
+  randomInt: () => [randomInt(1e12), randomInt(-1e12, 0)],
+  randomBytes: () => randomBytes(16),
+  getRandomValues: () => getRandomValues(new Uint8Array(16)),
+};
+
+describe('an ambient', () => {
+  it('sets the time of every clock', () => {
+    withAmbient(ambientOf('seed'), () => {
+      expect([Date.now(), new Date()]).to.deep.equal([TIME_MS, new Date(TIME_MS)]);
+      expect(Date()).to.equal(new Date(TIME_MS).toString());
+      expect(Temporal.Now.instant().epochMilliseconds).to.equal(TIME_MS);
+      expect(String(Temporal.Now.plainDateTimeISO('Asia/Tokyo'))).to.equal('2020-02-03T13:05:06.007');
+      expect([performance.now(), process.hrtime.bigint()]).to.deep.equal([1500, 1_500_000_000n]);
+      expect(process.hrtime([0, 600_000_000])).to.deep.equal([0, 900_000_000]);
+    });
+  });
+
+  for (const [name, draw] of Object.entries(RANDOM_VALUES))
+    it(`makes ${name} follow from its seed, and only while it lasts`, () => {
+      const drawTwo = (seed: string) => withAmbient(ambientOf(seed), () => [draw(), draw()]);
+      const [first, second] = drawTwo('a');
+      expect(drawTwo('a')).to.deep.equal([first, second]);
+      expect(second).to.not.deep.equal(first);
+      expect(drawTwo('b')[0]).to.not.deep.equal(first);
+      expect(draw()).to.not.deep.equal(draw());
+    });
+
+  it('draws the values of earlier releases from a stored seed', () => {
+    const drawn = withAmbient(ambientOf('seed'), () => [Math.random(), randomUUID(), randomUUIDv7()]);
+    expect(drawn).to.deep.equal([
+      0.4059031474849486,
+      '65e4a999-dcab-421a-ad3d-3ef9cb01f8c3',
+      '01700939-2957-7886-9a2b-a95827466190',
+    ]);
+  });
+
+  it('leaves the pools of libraries random, and rejects invalid arguments as before', () => {
+    const pool = () => withAmbient(ambientOf('seed'), () => crypto.getRandomValues(new Uint8Array(256)));
+    expect(pool()).to.not.deep.equal(pool());
+    expect(() => withAmbient(ambientOf('seed'), () => randomInt(5, 5))).to.throw(RangeError);
+  });
+
+  it('does not affect the runtime, or other dates', () => {
+    withAmbient(ambientOf('seed'), () => {
+      expect(timeMs()).to.be.above(TIME_MS);
+      expect(realClock.now()).to.be.closeTo(withAmbient({}, realClock.now), 1000);
+      expect(new Date(5).getTime()).to.equal(5);
+      expect(new Date().constructor).to.equal(Date);
+      expect(new (class extends Date {})()).to.be.instanceOf(Date);
+    });
+    const id = () => withAmbient(ambientOf('seed'), freshId);
+    expect(id()).to.not.equal(id());
+    expect(Date.now()).to.be.above(TIME_MS);
+  });
+});
