@@ -39,6 +39,8 @@ import { SessionEnd } from './session-end.ts';
 const CHUNK_OPERATIONS_MAX = 2048;
 /** The approximate size limit of a chunk. A larger operation gets its own chunk. */
 const CHUNK_BYTES_MAX = 1024 * 1024;
+/** A chunk crosses each link as a whole. With fewer chunks in the window, the client's link and the leader's would take turns. */
+const WINDOW_CHUNKS_MIN = 8;
 /** The time added to the retransmission timeout for each MiB in flight. */
 const EXTRA_MS_PER_MIB = 100;
 
@@ -366,7 +368,7 @@ export class Session implements GatewayUser {
   #chunkFrom(from: number, end: number): readonly PendingGroup[] {
     const chunk = [this.#groups.at(from)!];
     const { first, startBytes } = chunk[0]!;
-    const bytesMax = Math.min(CHUNK_BYTES_MAX, this.#window.bytes / 2);
+    const bytesMax = Math.min(CHUNK_BYTES_MAX, this.#window.bytes / WINDOW_CHUNKS_MIN);
     for (let number = from + 1; number < end; number++) {
       const group = this.#groups.at(number)!;
       if (endOf(group) - first > CHUNK_OPERATIONS_MAX || endBytesOf(group) - startBytes > bytesMax) break;
