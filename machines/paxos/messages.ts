@@ -136,7 +136,8 @@ export type Collect = { readonly type: 'collect'; readonly floor: Slot };
 export type Heartbeat = {
   readonly type: 'heartbeat';
   readonly ballot: Ballot;
-  readonly applied: Slot;
+  /** The last slot that the leader has applied, if that has changed since the previous heartbeat. */
+  readonly applied?: Slot;
   readonly isScouting?: true;
 };
 /** A reply to a heartbeat: the sender knows of a higher ballot that has no active leader. */

@@ -74,7 +74,7 @@ export interface ElectionContext {
   highestSeen: Ballot;
   /** The round of the last ballot that is known to have had an active leader. */
   ledRound: number;
-  /** The slot in the last heartbeat of an active leader. */
+  /** The last slot that a leader has named in a heartbeat. */
   leaderApplied: Slot;
   applied: Slot;
   roundsWithoutQuorum: number;
@@ -166,7 +166,7 @@ export const actions = {
     context.highestSeen = event.ballot;
     context.timeouts.follow(event.ballot.leader);
     if (event.isScouting) return announceLeader(context, undefined);
-    context.leaderApplied = event.applied;
+    context.leaderApplied = event.applied ?? context.leaderApplied;
     context.ledRound = event.ballot.round;
     context.backOff = 1;
     return announceLeader(context, event.ballot);
@@ -265,7 +265,10 @@ export const actions = {
    */
   sendHeartbeats({ context }: OnlyContext): Effect[] {
     if (isSilent(context)) return [];
-    return peersOf(context).map((peer) => sendEarly(peer, heartbeatOf(context)));
+    const { applied, leaderApplied } = context;
+    const heartbeat = { ...heartbeatOf(context), ...(applied > leaderApplied && { applied }) };
+    context.leaderApplied = applied;
+    return peersOf(context).map((peer) => sendEarly(peer, heartbeat));
   },
 
   answerPreVote({ context, event }: Arguments): Effect {
@@ -360,8 +363,8 @@ function isSilent({ roundsWithoutProgress, extraRounds }: ElectionContext): bool
   return rounds >= 0 && rounds % (ROUNDS_WITHOUT_PROGRESS_MAX + silentRounds) < silentRounds;
 }
 
-function heartbeatOf({ ballot, applied }: ElectionContext): Heartbeat {
-  return { type: 'heartbeat', ballot, applied };
+function heartbeatOf({ ballot }: ElectionContext): Heartbeat {
+  return { type: 'heartbeat', ballot };
 }
 
 function hasQuorum({ nodes }: ElectionContext, { activePeers }: { readonly activePeers: number }): boolean {

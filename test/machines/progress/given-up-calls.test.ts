@@ -57,6 +57,21 @@ describe('a saturated cluster works at the rate of its links, and refuses the ex
     });
   }
 
+  it('also if the link of the client is as slow', async () => {
+    await using log = await startLog('raft');
+    log.throttle(200);
+    let completed = 0;
+    for (let count = 0; count < 500; count++) {
+      void outcomeOf(log.store.put('key', 'x'.repeat(20_000))).then((code) => {
+        if (code === 'ok' && count >= 250) completed += 1;
+      });
+      await log.pass(80);
+    }
+    await log.pass(10_000);
+    // The links carry 200 values in 20 s.
+    expect(completed).to.be.above(170);
+  });
+
   for (const coordinator of ['single', 'replicated'] as const) {
     it(`2pc with a ${coordinator} coordinator`, async () => {
       const { cluster, world } = createSimulatedCluster({ protocol: '2pc', coordinator, nodes: 3, seed: 1 });

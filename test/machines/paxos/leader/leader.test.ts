@@ -33,8 +33,7 @@ function leading(overrides: Partial<LeaderInput> = {}) {
   const driver = {
     role,
     receive,
-    heartbeat: (number: Ballot) =>
-      receive({ type: 'heartbeat', ballot: number, applied: 0 }, `${number.leader}/leader`),
+    heartbeat: (number: Ballot) => receive({ type: 'heartbeat', ballot: number }, `${number.leader}/leader`),
     canvass: (node: string, round = 1) =>
       receive({ type: 'canvass', round, leaderApplied: 0 }, `${node}/leader`),
     agree: (node: string, round = 1, number = LOWEST_BALLOT) =>
@@ -299,7 +298,7 @@ describe('the leader (PMMC, figure 7)', () => {
 
     it('replies to a pre-vote with a heartbeat while it is the active leader', () => {
       expect(sent(active().canvass('c'))).to.deep.equal([
-        ['c/leader', { type: 'heartbeat', ballot: ballot(1, 'a'), applied: 0 }],
+        ['c/leader', { type: 'heartbeat', ballot: ballot(1, 'a') }],
       ]);
     });
 
@@ -612,7 +611,7 @@ describe('the leader (PMMC, figure 7)', () => {
       heartbeat(ballot(60, 'b'));
       role.pass(electionTimeoutMs);
       expect(role.timersMs).to.deep.equal([unit]);
-      receive({ type: 'heartbeat', ballot: ballot(61, 'b'), applied: 0 }, 'b/leader');
+      receive({ type: 'heartbeat', ballot: ballot(61, 'b') }, 'b/leader');
     });
 
     it('stops a scout that finds no majority and suspects the leader again', () => {
