@@ -54,6 +54,8 @@ export interface ProgramContext {
    * time may jump backwards. Provided by every host.
    */
   readonly timeMs?: () => number;
+  /** Returns a seed that no other call returns, and that is unpredictable except in a simulation. It does not advance {@link random}. */
+  readonly newSeed?: () => string;
   /**
    * Returns monotonic milliseconds since an arbitrary origin. Unlike {@link clock}, they also pass while the host pauses
    * its idle nodes. Undefined if the host never does so.

@@ -120,7 +120,7 @@ function wrapDate(): void {
     },
   });
   // Some libraries recognize a date by its constructor.
-  if (original.prototype.constructor === original) original.prototype.constructor = wrapper;
+  if (original.prototype.constructor === original) Reflect.set(original.prototype, 'constructor', wrapper);
   wrappedDates.add(wrapper);
   globalThis.Date = wrapper;
 }

@@ -1,13 +1,14 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
 import { QUORUM, RESEND, Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
-import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
+import { type ApplicationReference, loadReplicated } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastDeployedSlot, lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
 import { REPLICA_TIME_LIMITS } from '../replication/settings.ts';
+import { batchStamper } from '../replication/slot-stamps.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
@@ -54,7 +55,7 @@ export const program: LoadProgram = async (world, options) => {
   );
   const records = loadAcceptorRecords(journal);
   const readBatch = batchReader(journal.settled ?? journal);
-  const applications = await loadApplications(references);
+  const applications = await loadReplicated(references);
   await makeRoom(store, settings);
   const state = new ReplicatedState(
     store,
@@ -67,6 +68,7 @@ export const program: LoadProgram = async (world, options) => {
   // A node with a verdict supplies no snapshot, so it recovers as much log as it can for lagging nodes.
   const dropped = state.agreement.isSource ? [] : readDropped(journal, records.keptFrom);
   const pvalues = [...dropped, ...records.accepted];
+  state.codeCheck.begin(pvalues, state.applied);
   const recalled = recallUnsaved(
     recall(store, state.applied, pvalues),
     journal,
@@ -141,6 +143,7 @@ export const program: LoadProgram = async (world, options) => {
           timeouts,
           extraRounds,
           isReplaying: () => state.isReplaying,
+          stampBatch: batchStamper(state, world),
           agreement: state.agreement,
           promised: records.ballot,
           applied: state.applied,

@@ -160,7 +160,7 @@ function requestAppend(context: ServerContext): Effect | undefined {
 function appendProposals(context: ServerContext): Effect[] {
   const effects: Effect[] = [];
   while (hasRoom(context)) {
-    const batch = takeBatch(context.pending, context.settings);
+    const batch = takeBatch(context.pending, context.settings, context.stampBatch);
     if (batch === undefined) break;
     effects.push(...replicate(context, { term: context.term, batch }), ...advanceCommitIndex(context));
   }

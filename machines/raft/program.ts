@@ -1,13 +1,14 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
 import { ATTEMPT, QUORUM, RESEND, SILENCE, spreadOf, Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
-import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
+import { type ApplicationReference, loadReplicated } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { drainAndSave } from '../replication/replica-closing.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { lastDeployedSlot, lastUnretainedSlot } from '../replication/retention.ts';
 import { clockReader } from '../replication/sessions/key-claim.ts';
 import { REPLICA_TIME_LIMITS } from '../replication/settings.ts';
+import { batchStamper } from '../replication/slot-stamps.ts';
 import { makeRoom } from '../replication/snapshots/make-room.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
@@ -43,7 +44,7 @@ export const program: LoadProgram = async (world, options) => {
     defaultsFor(RAFT_DEFAULTS, { logBytesMax: SMALL_LOG_BYTES }, world.journalBytesMax),
     overrides,
   );
-  const applications = await loadApplications(references);
+  const applications = await loadReplicated(references);
   await makeRoom(store, settings);
   const state = new ReplicatedState(
     store,
@@ -57,6 +58,7 @@ export const program: LoadProgram = async (world, options) => {
   commitTo(records.log, Math.min(state.replayCheck.pendingSlot, lastIndex(records.log)));
   const { base, entries } = records.log;
   const slots = (entries as Entry[]).map(({ batch }, offset) => ({ slot: base.index + 1 + offset, batch }));
+  state.codeCheck.begin(slots, state.applied);
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).
   const isNew = memory === 'new';
@@ -131,6 +133,7 @@ export const program: LoadProgram = async (world, options) => {
           agreement: state.agreement,
           removedNodes: () => members()?.removed ?? [],
           isReplaying: () => state.isReplaying,
+          stampBatch: batchStamper(state, world),
           applied: state.applied,
           unretainedIndex: Math.max(
             lastUnretainedSlot(slots, state, settings),

@@ -202,6 +202,7 @@ export const replica: Statechart<
     status: { actions: 'reportCatchingUp' },
     askVersions: { actions: 'reportVersions' },
     versionsReport: { actions: 'noteVersions' },
+    unblocked: { actions: 'requestCommitted' },
     backup: { actions: 'offerBackup' },
     leadership: { actions: 'noteLeadership' },
     readConfirmed: { actions: 'confirm' },

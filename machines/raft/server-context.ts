@@ -3,6 +3,7 @@ import { type Effect, send, sendEarly } from '../../actors/core/effects.ts';
 import { Timeouts, WORK } from '../../actors/core/timeouts.ts';
 import type { Clock, Random } from '../../actors/core/world.ts';
 import type { Agreement } from '../replication/agreement/agreement.ts';
+import type { StampBatch } from '../replication/sessions/batch.ts';
 import { nothingPending, type Pending } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
 import { emptyTail, type SnapshotTail } from '../replication/snapshots/snapshot-tail.ts';
@@ -26,6 +27,7 @@ export interface ServerInput {
   readonly records: ServerRecords;
   /** Reads unloaded entries from the journal. If absent, the whole log stays in memory. */
   readonly readEntry?: ReadEntry;
+  readonly stampBatch?: StampBatch | undefined;
   /** Compares the local replica's data with that of the others. */
   readonly agreement?: Agreement;
   /** Returns the removed nodes, according to the entries that the local replica has applied. */
@@ -59,6 +61,7 @@ export interface ServerContext {
   readonly removedNodes: ServerInput['removedNodes'];
   readonly isReplaying: ServerInput['isReplaying'];
   readonly readEntry: ReadEntry | undefined;
+  readonly stampBatch: StampBatch | undefined;
   readonly agreement: Agreement | undefined;
   /** This server's id in configurations. */
   member: Member;
@@ -189,6 +192,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     repairs,
     unretainedIndex: input.unretainedIndex ?? 0,
     readEntry: input.readEntry,
+    stampBatch: input.stampBatch,
     agreement: input.agreement,
     removedNodes: input.removedNodes,
     isReplaying: input.isReplaying,

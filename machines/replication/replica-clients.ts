@@ -13,12 +13,12 @@ import {
 } from './agreement/differing-calls.ts';
 import {
   assertReplicaEvent,
+  isBlocked,
   type ReplicaArguments,
   type ReplicaContext,
   type ReturnPath,
 } from './replica-context.ts';
 import type { ConfirmRead, Leadership, Propose } from './replica-messages.ts';
-import type { ReplicatedState } from './replicated-state.ts';
 import type { Batch } from './sessions/batch.ts';
 import type {
   Answers,
@@ -199,7 +199,7 @@ export const actions = {
 /** Returns whether the node has the code for the next log slot. If not, the replica is blocked from now on. */
 export function admitNext({ state, rollout }: ReplicaContext, batch: Batch): boolean {
   const application = state.blockerOf(batch);
-  if (application !== undefined) rollout.blocked = { slot: state.applied + 1, application };
+  if (application !== undefined) rollout.blocked = { slot: state.applied + 1, application, batch };
   return application === undefined;
 }
 
@@ -241,22 +241,25 @@ export function report(
     ...(isCatchingUp && { isCatchingUp }),
     ...(isReplaying && { isReplaying }),
     ...(deferred.length > 0 && { deferred }),
-    ...versionsStatusOf(state),
+    ...versionsStatusOf(context, isCatchingUp),
     ...differenceStatusOf(context),
   });
 }
 
-function versionsStatusOf({
-  code,
-  replayCheck,
-  installing,
-}: ReplicatedState): Pick<ReplicaStatus, 'versions' | 'awaitsCode'> {
+function versionsStatusOf(
+  context: ReplicaContext,
+  isCatchingUp: boolean,
+): Pick<ReplicaStatus, 'versions' | 'awaitsCode'> {
+  const { code, replayCheck, codeCheck, installing } = context.state;
   const versions = code.statuses.filter(({ inForce, available }) => (inForce ?? available[0]) !== null);
   const status = versions.length > 0 ? { versions } : {};
   if (installing !== undefined) return status;
   if (replayCheck.isPending)
     return { ...status, awaitsCode: 'is checking the results of its unsaved operations' };
   const [awaited] = code.awaited;
+  const mayRefuse = isBlocked(context) || (isCatchingUp && codeCheck.mayBlock);
+  if (awaited === undefined && mayRefuse)
+    return { ...status, awaitsCode: 'is checking whether its edited code may apply the unsaved operations' };
   if (awaited === undefined) return status;
   return { ...status, awaitsCode: `is waiting for the cluster to switch to its version of "${awaited}"` };
 }
@@ -374,7 +377,7 @@ function rejectWaiting({ clients }: ReplicaContext): Effect[] {
 
 /** Sends an outcome to its client. Only the replica that proposed the command knows the client. */
 function replyTo(context: ReplicaContext, outcome: Outcome): Effect[] {
-  if (outcome.kind === 'malformed' || outcome.kind === 'switch') return [];
+  if (outcome.kind === 'malformed' || outcome.kind === 'switch' || outcome.kind === 'stamp') return [];
   if (outcome.kind === 'barrier') {
     context.clients.delete(outcome.nonce);
     if (context.closing?.barrier === outcome.nonce) context.closing.barrier = undefined;

@@ -9,9 +9,11 @@ import type {
   ReadConfirmed,
   SnapshotOffer,
   SnapshotPiece,
+  Unblocked,
   VersionsReport,
 } from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';
+import type { Batch } from './sessions/batch.ts';
 import type { ClientMessage, Request } from './sessions/client-messages.ts';
 import type { ClockReading, Moment } from './sessions/key-claim.ts';
 import type { ProposedOperations } from './sessions/proposed-operations.ts';
@@ -56,8 +58,8 @@ export interface Rollout {
   stuckRounds: number;
   /** The last report of each other node, and the round in which it arrived. */
   reports: Map<string, NodeVersions & { readonly round: number }>;
-  /** The last slot that the replica could not apply, and the application whose version it lacked. */
-  blocked?: { readonly slot: number; readonly application: string };
+  /** The last slot that the replica could not apply, and the application whose code it lacked. */
+  blocked?: { readonly slot: number; readonly application: string; readonly batch: Batch } | undefined;
 }
 
 /** The replica context that all protocols share. Its collections are mutated in place. */
@@ -178,7 +180,7 @@ export function newReplicaContext(
   };
 }
 
-/** Returns whether the next slot has an operation of a version that the node lacks. */
+/** Returns whether the next slot has an operation for which the node lacks the code. */
 export function isBlocked({ rollout, state }: ReplicaContext): boolean {
   return rollout.blocked?.slot === state.applied + 1;
 }
@@ -188,7 +190,7 @@ export type ReplicaEvent =
   | Received<
       ClientMessage | Close | Leadership | ReadConfirmed | SnapshotOffer | SnapshotPiece | PersistedEvent
     >
-  | Received<ProposalRefused | AskVersions | VersionsReport | PollFeed | EndFeed>
+  | Received<ProposalRefused | AskVersions | VersionsReport | Unblocked | PollFeed | EndFeed>
   | DoneEvent;
 
 /**

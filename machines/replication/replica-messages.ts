@@ -35,7 +35,9 @@ export type WriteStore = { readonly type: 'writeStore' };
 
 /** Asks for a {@link VersionsReport}. A blocked replica describes itself, and so asks for a snapshot too. */
 export type AskVersions = { readonly type: 'askVersions'; readonly blocked?: NodeVersions };
-export type VersionsReport = Pick<NodeVersions, 'applied' | 'versions'> & { readonly type: 'versionsReport' };
+export type VersionsReport = NodeVersions & { readonly type: 'versionsReport' };
+/** From a replica to itself: another node has confirmed that it may apply the slot that has blocked it. */
+export type Unblocked = { readonly type: 'unblocked' };
 
 // Messages between a snapshot sender and its receiver, which is either a replica too far behind to use the
 // log or a client making a backup.

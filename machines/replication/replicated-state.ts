@@ -10,6 +10,7 @@ import type { Application, ReadableState } from './application/application.ts';
 import { Applications } from './application/applications.ts';
 import type { DirectAccess } from './application/direct-access.ts';
 import type { KnownApplications } from './application/known-applications.ts';
+import type { SlotOrigin } from './application/operation-ambient.ts';
 import { BadChunkError } from './errors.ts';
 import { FORMAT, formatOf } from './primary/journal-operations.ts';
 import { bytesOf } from './sessions/batch.ts';
@@ -21,6 +22,7 @@ import {
   decodeIfOperations,
   isLegacySession,
   scanChunk,
+  stampOfSlot,
 } from './sessions/command.ts';
 import { DISCARDED, resultOf, SessionTable } from './sessions/session-table.ts';
 import type { ReplicaSettings } from './settings.ts';
@@ -32,10 +34,12 @@ import {
   EMPTY_HEADER,
   encodeHeader,
   HEADER_KEY,
+  type Restored,
   sessionKey,
   sessionPrefix,
 } from './state-records.ts';
 import type { ApplicationVersions } from './versions/application-versions.ts';
+import { CodeCheck } from './versions/code-check.ts';
 import { ReplayCheck } from './versions/replay-check.ts';
 import type { ChangeFeeds } from './watches/change-feeds.ts';
 
@@ -44,6 +48,9 @@ export const TRANSACTIONS_MAX = 256;
 
 /** The approximate maximum size of the results of one slot. Further results are reported as discarded. */
 const SLOT_RESULT_BYTES_MAX = 256 * 1024 * 1024;
+
+/** Leaves room for the positions above it among the safe integers, even if a leader's date is centuries ahead. */
+const RESTORE_FLOOR_MAX = 2 ** 53 - 2 ** 50;
 
 /**
  * The state machine of a replicated log: applications, client sessions and the applied index. Changes are
@@ -61,6 +68,8 @@ export class ReplicatedState {
   readonly #programs: readonly string[];
   readonly #raiseFormat: ProgramContext['raiseFormat'];
   readonly replayCheck: ReplayCheck;
+  readonly codeCheck: CodeCheck;
+  #restored: Restored | undefined;
   #sessions = new SessionTable();
   #generation = 0;
   /** The highest generation that has been used since the start, or that was on disk then. */
@@ -101,6 +110,7 @@ export class ReplicatedState {
     this.#journal = journal;
     this.#applications = new Applications(journal, applications, discardDeferredUntil, replayWithVersion);
     this.replayCheck = new ReplayCheck(this.#applications);
+    this.codeCheck = new CodeCheck(applications, this.code);
     this.agreement = new Agreement(applications, this.digests);
     this.#load();
   }
@@ -162,20 +172,30 @@ export class ReplicatedState {
     this.#anchor = anchor;
     this.#untakenBytes += bytesOf(chunks);
     this.#resultBytes = 0;
-    const outcomes = chunks.map((chunk) => this.#applyChunk(chunk));
+    const origin = this.#beginSlot(chunks);
+    const outcomes = chunks.map((chunk) => this.#applyChunk(origin, chunk));
     this.#endSlot();
     this.#applications.endSlot(index);
     this.replayCheck.endSlot(index);
     return outcomes;
   }
 
-  /** Returns an application that has an operation in the next slot, and whose version in force this replica lacks. */
+  /**
+   * Returns an application that has an operation in the next slot, and whose version in force this replica lacks, or whose
+   * code differs from the one that may have applied the slot before.
+   */
   blockerOf(chunks: readonly Uint8Array[]): string | undefined {
     const { missing } = this.code;
-    if (missing.length === 0) return undefined;
-    return missing.find((name) =>
+    if (missing.length === 0 && this.codeCheck.own.length === 0) return undefined;
+    const unconfirmed = this.codeCheck.unconfirmedIn(this.#applied + 1, chunks);
+    return [...missing, ...unconfirmed.filter((name) => !this.replayCheck.covers(name))].find((name) =>
       chunks.some((chunk) => this.known.hasAny(chunk, [name]) && !this.#mayAdopt(name, chunk)),
     );
+  }
+
+  /** Whether the cluster may have been restored from a backup, and not have logged its floor. A replica without data cannot tell. */
+  get mayAwaitFloor(): boolean {
+    return this.#applied === 0 || this.#restored?.awaitsFloor === true;
   }
 
   /** The versions in force, and the code that this replica has for them. */
@@ -428,6 +448,17 @@ export class ReplicatedState {
     return isLegacySession(session) && this.code.inForce(application) === null;
   }
 
+  /** The date is a floor for any cluster that has applied less than a million operations per second. */
+  #beginSlot(chunks: readonly Uint8Array[]): SlotOrigin {
+    const chunk = stampOfSlot(chunks);
+    if (chunk !== undefined && this.#restored?.awaitsFloor) {
+      const floor = Math.max(this.#restored.floor, Math.min(1000 * chunk.timeMs, RESTORE_FLOOR_MAX));
+      this.#restored = { floor, awaitsFloor: false };
+    }
+    const stamp = chunk && { timeMs: chunk.timeMs, seed: chunk.seed };
+    return { slot: this.#applied, stamp, restoreFloor: this.#restored?.floor ?? 0 };
+  }
+
   #endSlot(): void {
     this.digests.endSlot(this.#applied);
     for (const name of this.#programs) this.#raiseFormat?.(formatOf(this.reader(name).get(FORMAT)));
@@ -438,17 +469,17 @@ export class ReplicatedState {
     return this.#install;
   }
 
-  #applyChunk(bytes: Uint8Array): Outcome {
+  #applyChunk(origin: SlotOrigin, bytes: Uint8Array): Outcome {
     const scanned = scanChunk(bytes);
     if (scanned !== undefined) {
       const { application, reader, starts } = scanned;
       const isLegacy = this.#isLegacy(scanned.session, application);
       const apply = (position: number) => {
         reader.position = starts[position]!;
-        return this.#applications.apply(this.#applied, isLegacy, application, reader.value());
+        return this.#applications.apply(origin, isLegacy, application, reader.value());
       };
       return this.#applyOperations(scanned, starts.length, apply, (position) =>
-        this.#applications.putFrom(scanned, position),
+        this.#applications.putFrom(origin, scanned, position),
       );
     }
     let chunk: Chunk;
@@ -463,10 +494,11 @@ export class ReplicatedState {
       const { session, operations } = chunk;
       return this.#applyOperations(chunk, operations.length, (position) => {
         const named = operations[position]!;
-        return this.#applications.apply(this.#applied, this.#isLegacy(session, named[0]), ...named);
+        return this.#applications.apply(origin, this.#isLegacy(session, named[0]), ...named);
       });
     }
     if (chunk.kind === 'barrier') return chunk;
+    if (chunk.kind === 'stamp') return { kind: 'stamp' };
     if (chunk.kind === 'switch') {
       this.code.noteSwitch(chunk);
       return { kind: 'switch' };
@@ -524,6 +556,7 @@ export class ReplicatedState {
     this.#generation = header.generation;
     this.#applied = header.applied;
     this.#anchor = header.anchor;
+    this.#restored = header.restored;
     this.#durable = header.applied;
     this.#flushing = [];
     this.#untakenBytes = 0;
@@ -564,6 +597,7 @@ export class ReplicatedState {
       anchor: this.#anchor,
       digests: this.digests.totals,
       inForce: this.code.stored,
+      restored: this.#restored,
       deferred: deferred.length === 0 ? undefined : deferred,
     });
   }

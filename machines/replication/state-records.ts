@@ -42,6 +42,14 @@ export type DeferredRange = readonly [application: string, first: number, end: n
 /** The version in force of each application that has one. */
 export type VersionsInForce = readonly (readonly [application: string, version: string])[];
 
+/** The effect of restores from backups on the positions of operations. */
+export interface Restored {
+  /** Later operations have higher positions. It is 0 until the first restored cluster has logged its floor. */
+  readonly floor: number;
+  /** Whether the next stamp in the log raises the floor. */
+  readonly awaitsFloor: boolean;
+}
+
 /** The state's counters and the current generation of its records. */
 export interface StateHeader {
   readonly generation: number;
@@ -56,6 +64,8 @@ export interface StateHeader {
   readonly digests?: DigestTotals | undefined;
   /** Set if an application has a version in force. Requires `digests`. */
   readonly inForce?: VersionsInForce | undefined;
+  /** Set if the state descends from a backup. */
+  readonly restored?: Restored | undefined;
   /** Set while there are deferred operations. They are encoded before all other fields. */
   readonly deferred?: readonly DeferredRange[] | undefined;
 }
@@ -86,51 +96,45 @@ export function encodeHeader(header: StateHeader): Uint8Array<ArrayBuffer> {
   const { generation, applied, nextSession, sessionUses, versions, anchor, digests, deferred } = header;
   const fields = [generation, applied, nextSession, sessionUses, versions, anchor];
   if (deferred !== undefined) fields.unshift(deferred);
-  if (digests !== undefined) fields.push(digests.since, digests.totals);
-  if (header.inForce !== undefined) fields.push(header.inForce);
-  return pack(fields);
+  const { inForce, restored } = header;
+  const optional = [digests?.since, digests?.totals, inForce, restored?.floor, restored?.awaitsFloor];
+  return pack([...fields, ...optional.slice(0, optional.findLastIndex((field) => field !== undefined) + 1)]);
 }
 
 /** @throws TypeError if the record is corrupt. */
 export function decodeHeader(record: Uint8Array): StateHeader {
   const decoded = unpack(record);
-  if (Array.isArray(decoded)) {
-    const deferred = areRanges(decoded[0]) ? decoded[0] : undefined;
-    const [
-      generation,
-      applied,
-      nextSession,
-      sessionUses,
-      versions,
-      anchor = null,
-      since,
-      totals,
-      inForce,
-    ]: unknown[] = deferred === undefined ? decoded : decoded.slice(1);
-    const hasCounts =
-      isNonNegativeInteger(generation) &&
-      isNonNegativeInteger(applied) &&
-      isNonNegativeInteger(nextSession) &&
-      isNonNegativeInteger(sessionUses);
-    if (hasCounts && areNamedCounts(versions)) {
-      const header = {
-        generation,
-        applied,
-        nextSession,
-        sessionUses,
-        versions,
-        anchor,
-        ...(deferred && { deferred }),
-      };
-      if (since === undefined) return header;
-      if (isNonNegativeInteger(since) && areNamedCounts(totals)) {
-        const digests = { since, totals };
-        if (inForce === undefined) return { ...header, digests };
-        if (areVersions(inForce)) return { ...header, digests, inForce };
-      }
-    }
-  }
-  throw new TypeError('the header of the replicated state is corrupt');
+  if (!Array.isArray(decoded)) throw corruptHeader();
+  const deferred = areRanges(decoded[0]) ? decoded[0] : undefined;
+  const [generation, applied, nextSession, sessionUses, versions, anchor = null, ...optional]: unknown[] =
+    deferred === undefined ? decoded : decoded.slice(1);
+  const hasCounts =
+    isNonNegativeInteger(generation) &&
+    isNonNegativeInteger(applied) &&
+    isNonNegativeInteger(nextSession) &&
+    isNonNegativeInteger(sessionUses);
+  if (!hasCounts || !areNamedCounts(versions)) throw corruptHeader();
+  const required = { generation, applied, nextSession, sessionUses, versions, anchor };
+  return { ...required, ...(deferred && { deferred }), ...decodeOptional(optional) };
+}
+
+function decodeOptional([
+  since,
+  totals,
+  inForce,
+  floor,
+  awaitsFloor,
+]: readonly unknown[]): Partial<StateHeader> {
+  if (floor !== undefined && !isNonNegativeInteger(floor)) throw corruptHeader();
+  const restored = floor !== undefined && { restored: { floor, awaitsFloor: awaitsFloor === true } };
+  if (since === undefined) return { ...restored };
+  if (!isNonNegativeInteger(since) || !areNamedCounts(totals)) throw corruptHeader();
+  if (inForce !== undefined && !areStringPairs(inForce)) throw corruptHeader();
+  return { digests: { since, totals }, ...(inForce && { inForce }), ...restored };
+}
+
+function corruptHeader(): TypeError {
+  return new TypeError('the header of the replicated state is corrupt');
 }
 
 function areRanges(value: unknown): value is DeferredRange[] {
@@ -156,7 +160,7 @@ function isNamedCount(value: unknown): value is [string, number] {
   );
 }
 
-function areVersions(value: unknown): value is VersionsInForce {
+export function areStringPairs(value: unknown): value is [string, string][] {
   const isPair = (pair: unknown): boolean =>
     Array.isArray(pair) && pair.length === 2 && pair.every((part) => typeof part === 'string');
   return Array.isArray(value) && value.every(isPair);

@@ -28,7 +28,7 @@ export interface ReadableTypedState<Values = Record<string, unknown>> {
 /** The `state` of an operation of `defineApplication`. See {@link ReadableTypedState} for `Values`. */
 export interface TypedState<Values = Record<string, unknown>>
   extends ReadableTypedState<Values>,
-    Pick<ApplicationState, 'position' | 'elapsedMs'> {
+    Pick<ApplicationState, 'position' | 'restoreFloor' | 'elapsedMs'> {
   /**
    * Sets the value of a key, or deletes the key if the value is undefined. Throws if the value is not plain data
    * or exceeds 16 MiB. The write is discarded if the operation throws.

@@ -64,6 +64,7 @@ import { VirtualClock } from './virtual-clock.ts';
 export class SimulatedHost implements Host {
   readonly clock: Clock;
   readonly random: Random;
+  readonly #seeds: Random;
   readonly #options: SimulatedHostOptions;
   readonly #diskSettings: DiskSettings;
   readonly #clock = new VirtualClock();
@@ -120,6 +121,7 @@ export class SimulatedHost implements Host {
       poll: idleSkip && ((ms, run) => idleSkip.poll(ms, clientTimer(run))),
     };
     this.random = derivedRandom(seed, CLIENTS);
+    this.#seeds = derivedRandom(seed, 'seeds');
     this.#network = new SimulatedNetwork({
       clock,
       random: derivedRandom(seed, 'network'),
@@ -635,6 +637,7 @@ export class SimulatedHost implements Host {
           random,
           clock,
           timeMs,
+          newSeed: () => String(this.#seeds.next()),
           unpausedMs: incarnation.unpausedMs,
           inject,
           alarm,

@@ -1,5 +1,6 @@
 import { type Address, addressOf } from '../../../actors/core/address.ts';
 import type { Random } from '../../../actors/core/world.ts';
+import type { StampBatch } from '../../replication/sessions/batch.ts';
 import type { Ballot, Slot } from '../ballot.ts';
 import type { PaxosSettings } from '../settings.ts';
 import { type ElectionContext, type LeaderEvent, newElectionContext } from './elections.ts';
@@ -11,6 +12,7 @@ export interface LeaderInput extends Pick<ElectionContext, 'extraRounds' | 'isRe
   readonly settings: PaxosSettings;
   readonly random: Random;
   readonly timeouts?: ElectionContext['timeouts'];
+  readonly stampBatch?: StampBatch | undefined;
   /**
    * The ballot that the local acceptor has promised. It is at least as high as every ballot that this leader
    * has used.
@@ -29,6 +31,7 @@ export interface LeaderInput extends Pick<ElectionContext, 'extraRounds' | 'isRe
 }
 
 export interface LeaderContext extends ElectionContext {
+  readonly stampBatch: StampBatch | undefined;
   readonly settings: PaxosSettings;
   readonly random: Random;
   proposals: Proposals;
@@ -66,6 +69,7 @@ export function newLeaderContext(input: LeaderInput): LeaderContext {
     random: input.random,
     extraRounds: input.extraRounds,
     isReplaying: input.isReplaying,
+    stampBatch: input.stampBatch,
     agreement: input.agreement,
     self: addressOf(input.node, 'leader'),
     applied: input.applied,

@@ -61,7 +61,7 @@ export const actions = {
     context.slotsRequested = false;
     const effects: Effect[] = [];
     for (;;) {
-      const next = openSlot(context.proposals, context.settings);
+      const next = openSlot(context.proposals, context.settings, context.stampBatch);
       if (next === undefined) return effects;
       const input: CommanderInput = {
         node: context.node,

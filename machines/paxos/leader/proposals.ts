@@ -4,6 +4,7 @@ import {
   NO_OP,
   nothingPending,
   type Pending,
+  type StampBatch,
   takeBatch,
 } from '../../replication/sessions/batch.ts';
 import { ACCEPTED_SLOTS_MAX } from '../acceptor/acceptor-records.ts';
@@ -55,9 +56,10 @@ export function proposalsAfter(accepted: ReadonlyMap<Slot, Pvalue>, floor: Slot)
 export function openSlot(
   proposals: Proposals,
   settings: PaxosSettings,
+  stamp?: StampBatch,
 ): { slot: Slot; batch: Batch } | undefined {
   if (!hasRoom(proposals, settings)) return undefined;
-  const next = proposals.adopted.shift() ?? takePending(proposals, settings);
+  const next = proposals.adopted.shift() ?? takePending(proposals, settings, stamp);
   if (next === undefined) return undefined;
   const bytes = bytesOf(next.batch);
   proposals.open.set(next.slot, bytes);
@@ -106,7 +108,8 @@ function hasRoom(proposals: Proposals, settings: PaxosSettings): boolean {
 function takePending(
   proposals: Proposals,
   settings: PaxosSettings,
+  stamp?: StampBatch,
 ): { slot: Slot; batch: Batch } | undefined {
-  const batch = takeBatch(proposals.pending, settings);
+  const batch = takeBatch(proposals.pending, settings, stamp);
   return batch === undefined ? undefined : { slot: proposals.nextSlot++, batch };
 }

@@ -141,6 +141,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
             query: { actions: 'holdQuery' },
             decision: { actions: ['learn', 'applyDecided'] },
             accepted: { actions: ['noteAccepted', 'applyDecided'] },
+            unblocked: { actions: 'applyDecided' },
             decisions: {
               guard: 'hasNewDecisions',
               actions: ['learnMany', 'applyDecided', 'askMoreDecisions'],
@@ -167,6 +168,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
             status: { actions: 'report' },
             decision: { actions: ['learn', 'applyDecided'] },
             accepted: { actions: ['noteAccepted', 'applyDecided'] },
+            unblocked: { actions: 'applyDecided' },
             decisions: {
               guard: 'hasNewDecisions',
               actions: ['learnMany', 'applyDecided', 'askMoreDecisions'],

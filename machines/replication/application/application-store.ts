@@ -12,7 +12,7 @@ import type { ApplicationState, ReadableState } from './application.ts';
 import { OperationState } from './operation-state.ts';
 
 /** Stores the data of one application, with write-behind to disk. */
-export class ApplicationStore implements Omit<ApplicationState, 'position' | 'elapsedMs'> {
+export class ApplicationStore implements Omit<ApplicationState, 'position' | 'restoreFloor' | 'elapsedMs'> {
   /** A read-only view for queries. */
   readonly reader: ReadableState;
   readonly operations = new OperationState(this);

@@ -27,9 +27,14 @@ export interface ApplicationState extends ReadableState {
    * The position of this operation among those that the application has applied, counted from 1. It is the same on
    * every node, so it can serve as a revision or a fencing token. An operation that throws uses up no position. Each
    * application counts by itself, so this is not a position in the log. It continues across restarts, snapshots and
-   * upgrades, but a restore sets it back.
+   * upgrades. After the restore of a backup, it jumps above {@link restoreFloor}.
    */
   readonly position: number;
+  /**
+   * 0, unless the cluster was restored from a backup. Then it is the date of the restored cluster's first operation in
+   * microseconds since 1970. A counter that must not repeat the lost cluster's values can continue above it.
+   */
+  readonly restoreFloor: number;
   /**
    * The time of this operation in milliseconds, from an arbitrary origin. It is the same on every node, never falls, and never
    * runs faster than the leader's monotonic clock. Reading it throws unless the application has `usesTime`.
@@ -46,8 +51,9 @@ export interface ApplicationState extends ReadableState {
 
 /**
  * A deterministic state machine that a cluster replicates. Every replica applies the same operations in the
- * same order and must produce the same results, so `apply` must not use clocks, randomness, I/O or any state
- * other than `state`. Operations, results, queries and answers must be plain data that msgpack can encode.
+ * same order and must produce the same results, so `apply` must not use I/O or any state other than `state`. While it runs,
+ * the global clocks show the leader's date, and `Math.random` and `crypto.randomUUID` follow from a seed in the log.
+ * Operations, results, queries and answers must be plain data that msgpack can encode.
  *
  * If `apply` throws, the operation fails on every replica and its writes are discarded. The caller receives a
  * `RefusedError` with the error's message, and with its code if that starts with `SYNOD_`. The `code` and `data`

@@ -1,6 +1,7 @@
 import { LISTED, SHOWN } from '../../../actors/core/inspection/inspection.ts';
 import { unpack } from '../../../actors/encoding/codec.ts';
 import { detachBinaries } from '../../../actors/encoding/plain-data.ts';
+import { withAmbient } from '../../../actors/platform/ambient.ts';
 import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { packedBytesOver, RESULT_BYTES_MAX } from '../../shared/limits.ts';
 import { FailedOperation, failureOf, type Refusal, textOf, tooLargeResult } from '../../shared/refusal.ts';
@@ -22,6 +23,7 @@ import { DeferredOperations } from './deferred-operations.ts';
 import { DirectAccess } from './direct-access.ts';
 import { IdempotencyKeys } from './idempotency-keys.ts';
 import { APPLICATION_NAME, DISPUTED, IN_FORCE, KnownApplications } from './known-applications.ts';
+import { OperationAmbient, type SlotOrigin } from './operation-ambient.ts';
 
 const UNKNOWN: Refusal = { refused: 'SYNOD_UNKNOWN_APPLICATION' };
 
@@ -33,8 +35,10 @@ interface LoadedApplication {
   readonly digest: ChangeDigest;
   readonly direct: DirectAccess | undefined;
   readonly watched: WatchedKeys;
+  /** Undefined for a built-in application, which reads no clock. */
+  readonly ambient: OperationAmbient | undefined;
   /**
-   * The number of operations that the application has applied, without those that threw. `state.position` derives from
+   * The position of the application's last operation that did not throw. `state.position` derives from
    * it, so a change of what counts would make a node that replays an operation differ from one that has saved it.
    */
   version: number;
@@ -160,7 +164,8 @@ export class Applications {
       const digest = this.digests.of(name);
       const watched = this.feeds.keysOf(name);
       const direct = DirectAccess.of(application, store.records, digest, watched);
-      this.#running.set(name, { application, store, digest, direct, watched, version });
+      const ambient = isBuiltIn(application) ? undefined : new OperationAmbient(name);
+      this.#running.set(name, { application, store, digest, direct, watched, ambient, version });
     }
     this.#useVersionsInForce();
     this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
@@ -198,31 +203,38 @@ export class Applications {
    * An operation of an application that this replica lacks is deferred, so its result is unknown.
    * @param isLegacy Whether 0.5.0 or an earlier release may have applied the operation.
    */
-  apply(slot: number, isLegacy: boolean, name: string, operation: unknown, claim?: KeyClaim): unknown {
+  apply(origin: SlotOrigin, isLegacy: boolean, name: string, operation: unknown, claim?: KeyClaim): unknown {
     const running = this.#running.get(name);
-    if (running === undefined) return this.#defer(slot, isLegacy, name, operation, claim);
-    if (claim !== undefined) return this.#applyOnce(slot, isLegacy, name, operation, claim);
-    return this.#run(running, isLegacy, operation, undefined);
+    if (running === undefined) return this.#defer(origin, isLegacy, name, operation, claim);
+    if (claim !== undefined) return this.#applyOnce(origin, isLegacy, name, operation, claim);
+    return this.#run(running, origin, isLegacy, operation, undefined);
   }
 
   #run(
     running: LoadedApplication,
+    origin: SlotOrigin,
     isLegacy: boolean,
     operation: unknown,
     elapsedMs: number | undefined,
   ): unknown {
-    const { application, store, digest, watched } = running;
-    let result: unknown;
-    try {
-      result = store.operations.run(
+    const { application, store, digest, watched, ambient } = running;
+    const restoreFloor = floorOf(application, origin);
+    const position = Math.max(running.version, restoreFloor) + 1;
+    const run = (): unknown =>
+      store.operations.run(
         application,
         detachBinaries(operation),
         digest,
-        running.version + 1,
+        position,
         watched,
         elapsedMs,
+        restoreFloor,
       );
-      running.version += 1;
+    let result: unknown;
+    try {
+      result =
+        ambient === undefined || origin.stamp === undefined ? run() : withAmbient(ambient.next(origin), run);
+      running.version = position;
     } catch (error) {
       result = failureOf(application.name, error, 'SYNOD_OPERATION_FAILED');
     }
@@ -250,9 +262,9 @@ export class Applications {
     const slot = this.#deferred.firstSlot(name)!;
     const operations = this.#deferred.take(name, slot);
     if (!this.#isDiscarded(name, slot)) {
-      for (const [, operation, version, claim] of operations) {
+      for (const [, operation, version, claim, stamp, restoreFloor = 0] of operations) {
         this.#use(this.#codeForDeferred(name, version));
-        this.apply(slot, version === undefined, name, unpack(operation), claim);
+        this.apply({ slot, stamp, restoreFloor }, version === undefined, name, unpack(operation), claim);
       }
       this.digests.of(name).endSlot(slot);
     }
@@ -265,11 +277,11 @@ export class Applications {
    * Calls {@link DirectAccess.putFrom} if the application supports direct puts. Each such put has the result
    * `true`.
    */
-  putFrom(chunk: ScannedChunk, first: number): number {
+  putFrom(origin: SlotOrigin, chunk: ScannedChunk, first: number): number {
     const running = this.#running.get(chunk.application);
     if (running?.direct === undefined) return first;
     const end = running.direct.putFrom(chunk, first);
-    running.version += end - first;
+    if (end > first) running.version = Math.max(running.version, origin.restoreFloor) + end - first;
     return end;
   }
 
@@ -337,15 +349,21 @@ export class Applications {
   }
 
   /** A method of its own, because a closure in {@link apply} would cost every operation an allocation. */
-  #applyOnce(slot: number, isLegacy: boolean, name: string, operation: unknown, claim: KeyClaim): unknown {
+  #applyOnce(
+    origin: SlotOrigin,
+    isLegacy: boolean,
+    name: string,
+    operation: unknown,
+    claim: KeyClaim,
+  ): unknown {
     const running = this.#running.get(name)!;
-    return this.#keys.applyOnce(name, slot, claim, (nowMs) =>
-      this.#run(running, isLegacy, operation, running.application.usesTime ? nowMs : undefined),
+    return this.#keys.applyOnce(name, origin.slot, claim, (nowMs) =>
+      this.#run(running, origin, isLegacy, operation, running.application.usesTime ? nowMs : undefined),
     );
   }
 
   #defer(
-    slot: number,
+    origin: SlotOrigin,
     isLegacy: boolean,
     name: string,
     operation: unknown,
@@ -356,8 +374,8 @@ export class Applications {
       return new FailedOperation(code, message);
     }
     // The leader gives an operation an invalid name to reject it.
-    if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, slot)) return UNKNOWN;
-    this.#deferred.add(name, slot, operation, isLegacy ? undefined : this.code.inForce(name), claim);
+    if (!APPLICATION_NAME.test(name) || this.#isDiscarded(name, origin.slot)) return UNKNOWN;
+    this.#deferred.add(name, origin, operation, isLegacy ? undefined : this.code.inForce(name), claim);
     this.#absent.add(name);
     return DISCARDED;
   }
@@ -377,4 +395,9 @@ export class Applications {
     if (running === undefined) throw new UnknownApplicationError(application, [...this.#running.keys()]);
     return running;
   }
+}
+
+/** The position of a program's operation numbers its journal, and no user sees it. */
+function floorOf({ program }: Application, { restoreFloor }: SlotOrigin): number {
+  return program === undefined ? restoreFloor : 0;
 }

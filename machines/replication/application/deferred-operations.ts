@@ -4,6 +4,7 @@ import type { KeyClaim } from '../sessions/key-claim.ts';
 import { DEFERRED, type DeferredRange } from '../state-records.ts';
 import type { Version } from '../versions/application-versions.ts';
 import { ApplicationStore } from './application-store.ts';
+import type { SlotOrigin } from './operation-ambient.ts';
 
 /*
  * A replica can meet an operation of an application that its node was started without. Skipping the operation would
@@ -24,7 +25,9 @@ type DeferredRecord = readonly [
   slot: number,
   operation: Uint8Array,
   version?: Version | undefined,
-  claim?: KeyClaim,
+  claim?: KeyClaim | undefined,
+  stamp?: SlotOrigin['stamp'],
+  restoreFloor?: number,
 ];
 
 /** The numbers of an application's records. `first` is always less than `end`. */
@@ -58,15 +61,21 @@ export class DeferredOperations {
 
   add(
     application: string,
-    slot: number,
+    { slot, stamp, restoreFloor }: SlotOrigin,
     operation: unknown,
     version: Version | undefined,
     claim?: KeyClaim,
   ): void {
     const queue = this.#queues.get(application) ?? { first: 0, end: 0 };
     this.#queues.set(application, queue);
-    const fields = [slot, pack(operation), version] as const;
-    const record = pack((claim === undefined ? fields : [...fields, claim]) satisfies DeferredRecord);
+    const record = pack([
+      slot,
+      pack(operation),
+      version,
+      claim,
+      stamp,
+      restoreFloor,
+    ] satisfies DeferredRecord);
     this.#records.write(keyOf(application, queue.end++), record, record.byteLength);
   }
 

@@ -1,8 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
+import { wrapGlobals } from '../../../actors/platform/ambient.ts';
 import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
+import { moduleDigestOf, traceImports } from '../../../actors/support/module-digest.ts';
 import { type Version, versionsOf, withoutPrevious } from '../versions/application-versions.ts';
+import { declareCodeDigest } from '../versions/code-check.ts';
 import type { Application } from './application.ts';
+import { isBuiltIn } from './built-in.ts';
 
 /** Identifies an application by module and name, so that a node's thread can load it. */
 export interface ApplicationReference {
@@ -54,6 +58,19 @@ export async function loadApplications(references: readonly ApplicationReference
       );
     }),
   );
+}
+
+/** Like {@link loadApplications}, for a node that applies their operations, and must recognize their code after a restart. */
+export async function loadReplicated(references: readonly ApplicationReference[]): Promise<Application[]> {
+  const isImported = (reference: ApplicationReference): boolean =>
+    !isApplication(reference) && reference.options === undefined;
+  if (!references.some(isImported)) return loadApplications(references);
+  wrapGlobals();
+  const applications = await traceImports(() => loadApplications(references));
+  for (const [index, application] of applications.entries())
+    if (isImported(references[index]!) && !isBuiltIn(application))
+      declareCodeDigest(application, moduleDigestOf(references[index]!.module));
+  return applications;
 }
 
 function describe(versions: readonly Version[]): string {

@@ -46,6 +46,7 @@ export class OperationState implements ApplicationState {
   #writtenBytes = 0;
   #isRunning = false;
   #position = 0;
+  #restoreFloor = 0;
   #elapsedMs: number | undefined;
 
   constructor(store: Store) {
@@ -65,9 +66,11 @@ export class OperationState implements ApplicationState {
     position: number = 1,
     watched?: WatchedKeys,
     elapsedMs?: number,
+    restoreFloor: number = 0,
   ): unknown {
     this.#elapsedMs = elapsedMs;
     this.#position = position;
+    this.#restoreFloor = restoreFloor;
     this.#isRunning = true;
     try {
       const result = copyResult(notAsync(application.apply(operation, this)));
@@ -88,6 +91,11 @@ export class OperationState implements ApplicationState {
   get position(): number {
     this.#checkRunning();
     return this.#position;
+  }
+
+  get restoreFloor(): number {
+    this.#checkRunning();
+    return this.#restoreFloor;
   }
 
   get elapsedMs(): number {

@@ -11,6 +11,9 @@ export type Batch = readonly Uint8Array[];
 
 export const NO_OP: Batch = [];
 
+/** Returns a new batch with the leader's stamp in front, if its operations need one. */
+export type StampBatch = (batch: Batch) => Batch;
+
 /** A placeholder for a batch that is in the journal but not in memory. */
 export interface Unloaded {
   readonly bytes: number;
@@ -84,7 +87,11 @@ export function refuse({ from, chunk, client }: Received<Propose>): Effect {
 }
 
 /** Dequeues the chunks for the next slot. Returns undefined if the queue is empty. */
-export function takeBatch(pending: Pending, settings: PendingSettings): Batch | undefined {
+export function takeBatch(
+  pending: Pending,
+  settings: PendingSettings,
+  stamp?: StampBatch,
+): Batch | undefined {
   let count = 0;
   let bytes = 0;
   for (const chunk of pending.chunks) {
@@ -96,5 +103,5 @@ export function takeBatch(pending: Pending, settings: PendingSettings): Batch | 
   pending.bytes -= bytes;
   const batch = pending.chunks.splice(0, count);
   for (const [client, chunk] of pending.reserved) if (batch.includes(chunk)) pending.reserved.delete(client);
-  return batch;
+  return stamp?.(batch) ?? batch;
 }

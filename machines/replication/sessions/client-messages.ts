@@ -57,6 +57,8 @@ export type Outcome =
   | { readonly kind: 'barrier'; readonly nonce: string }
   /** A replica's switch of versions, which no client receives. */
   | { readonly kind: 'switch' }
+  /** The leader's stamp, which no client receives. */
+  | { readonly kind: 'stamp' }
   /** The bytes are invalid; nothing was applied. */
   | { readonly kind: 'malformed'; readonly error: string };
 export type Reply = { readonly type: 'reply'; readonly outcome: Outcome };

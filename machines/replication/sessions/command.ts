@@ -3,6 +3,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { PackedReader } from '../../../actors/encoding/packed-reader.ts';
 import { isIntegerAtLeast } from '../../shared/integers.ts';
 import { BadChunkError } from '../errors.ts';
+import { areStringPairs } from '../state-records.ts';
 import { decodeClaim, encodeClaim, type KeyClaim, type KeyStamp, NO_KEY } from './key-claim.ts';
 
 /** An operation together with the name of its application, and its idempotency key if it has one. */
@@ -39,6 +40,19 @@ export interface SwitchChunk {
   readonly to: string | null;
 }
 
+/** The digests of the code of applications, by name. */
+export type CodeDigests = readonly (readonly [application: string, digest: string])[];
+
+/** The first chunk of a slot, if the slot needs one. It has what only the leader knows, and all replicas must agree on. */
+export interface StampChunk {
+  readonly kind: 'stamp';
+  /** The leader's date, in milliseconds since 1970. */
+  readonly timeMs: number;
+  /** The seed of the random values of the slot's operations. */
+  readonly seed: string;
+  readonly code: CodeDigests;
+}
+
 /** Consecutive operations of one session, numbered `first`, `first + 1`, ... */
 export interface OperationsChunk {
   readonly kind: 'operations';
@@ -57,7 +71,7 @@ export type ChunkNumbers = Omit<OperationsChunk, 'kind' | 'operations'>;
  */
 export type SessionChunk = OpenChunk | OperationsChunk | CloseChunk;
 /** The commands of a client, or a command of a replica. */
-export type Chunk = SessionChunk | BarrierChunk | SwitchChunk;
+export type Chunk = SessionChunk | BarrierChunk | SwitchChunk | StampChunk;
 
 /** Maximum number of operations in one chunk. */
 export const CHUNK_OPERATIONS_MAX = 65_536;
@@ -78,13 +92,17 @@ const OFFSET_MAX = 2 ** 52;
  *   [2, session]
  *   [3, nonce]
  *   [4, application, from, to]
+ *   [5, timeMs, seed, [[application, digest], ...]]
  */
 const OPEN = 0;
 const OPERATIONS = 1;
 const CLOSE = 2;
 const BARRIER = 3;
 const SWITCH = 4;
-/** The first byte of the second form: msgpack's tag for an array of six items. */
+const STAMP = 5;
+/** The first byte of a switch or a stamp: msgpack's tag for an array of four items. */
+const FOUR_ITEMS = 0x94;
+/** The first byte of the second form. */
 const SIX_ITEMS = 0x96;
 /** The first byte of the fourth form. */
 const EIGHT_ITEMS = 0x98;
@@ -111,6 +129,7 @@ export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
   if (chunk.kind === 'close') return pack([CLOSE, checkedSession(chunk.session)]);
   if (chunk.kind === 'barrier') return pack([BARRIER, checkedNonce(chunk.nonce)]);
   if (chunk.kind === 'switch') return pack([SWITCH, chunk.application, chunk.from, chunk.to]);
+  if (chunk.kind === 'stamp') return pack([STAMP, chunk.timeMs, chunk.seed, chunk.code]);
   return encodeOperations(
     chunk,
     chunk.operations.map(([application, operation, claim]) => ({
@@ -173,9 +192,20 @@ export function stampClaims(
 
 /** Decodes a chunk of operations. Returns undefined if the chunk is invalid or of another kind. */
 export function decodeIfOperations(bytes: Uint8Array): OperationsChunk | undefined {
+  const chunk = decodeIfValid(bytes);
+  return chunk?.kind === 'operations' ? chunk : undefined;
+}
+
+/** Returns the stamp of a slot, if it has one. */
+export function stampOfSlot([first]: readonly Uint8Array[]): StampChunk | undefined {
+  if (first?.[0] !== FOUR_ITEMS) return undefined;
+  const chunk = decodeIfValid(first);
+  return chunk?.kind === 'stamp' ? chunk : undefined;
+}
+
+function decodeIfValid(bytes: Uint8Array): Chunk | undefined {
   try {
-    const chunk = decodeChunk(bytes);
-    return chunk.kind === 'operations' ? chunk : undefined;
+    return decodeChunk(bytes);
   } catch (error) {
     if (error instanceof BadChunkError) return undefined;
     throw error;
@@ -199,6 +229,7 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   if (parts[0] === CLOSE && parts.length === 2) return { kind: 'close', session: checkedSession(parts[1]) };
   if (parts[0] === BARRIER && parts.length === 2) return { kind: 'barrier', nonce: checkedNonce(parts[1]) };
   if (parts[0] === SWITCH && parts.length === 4) return checkedSwitch(parts);
+  if (parts[0] === STAMP && parts.length === 4) return checkedStamp(parts);
   if (parts[0] === OPERATIONS && parts.length >= 6 && parts.length <= 8) return decodeOperations(parts);
   throw new BadChunkError('a chunk has an unknown kind');
 }
@@ -323,6 +354,12 @@ function checkedSwitch([, application, from, to]: readonly unknown[]): SwitchChu
   if (typeof application === 'string' && isVersion(from) && isVersion(to))
     return { kind: 'switch', application, from, to };
   throw new BadChunkError('a chunk has an invalid switch of versions');
+}
+
+function checkedStamp([, timeMs, seed, code]: readonly unknown[]): StampChunk {
+  if (Number.isSafeInteger(timeMs) && typeof seed === 'string' && areStringPairs(code))
+    return { kind: 'stamp', timeMs: timeMs as number, seed, code };
+  throw new BadChunkError('a chunk has an invalid stamp');
 }
 
 function checkedNonce(nonce: unknown): string {

@@ -36,15 +36,29 @@ export class VersionMissingError extends NodeRefusesError {
   }
 }
 
+const REPLAY_REMEDY =
+  'Start the old code once and close it normally, or pass it as `previous` of a new `version`. To accept the results of ' +
+  `the new code, give the application a \`version\`, and use the setting \`replayWithVersion\` (${MANUAL})`;
+
 /** A restarted node has applied operations again, and has got other results than before. */
 export class ReplayDiffersError extends NodeRefusesError {
   constructor(application: string, position: number) {
     super(
       'SYNOD_REPLAY_DIFFERS',
       `application "${application}" gave other results than before the restart for the operations up to log position ` +
-        `${position}, so its \`apply\` has changed, or is not deterministic. The node has saved none of them. Start the ` +
-        'old code once and close it normally, or pass it as `previous` of a new `version`. To accept the new results, ' +
-        `give the application a \`version\`, and use the setting \`replayWithVersion\` (${MANUAL})`,
+        `${position}, so its \`apply\` has changed, or is not deterministic. The node has saved none of them. ${REPLAY_REMEDY}`,
+    );
+  }
+}
+
+/** A node has other code than the one that may have acknowledged operations, and cannot check their results. */
+export class CodeChangedError extends NodeRefusesError {
+  constructor(application: string, position: number) {
+    super(
+      'SYNOD_REPLAY_DIFFERS',
+      `the module of application "${application}", or a file that it imports, has changed since the operations from log ` +
+        `position ${position} on were written. Their results may have been acknowledged, but no running node has them, ` +
+        `so the new code could change them. If other nodes are down, start them. ${REPLAY_REMEDY}`,
     );
   }
 }

@@ -16,9 +16,9 @@ type Checksums = readonly [slot: number, since: number, totals: readonly Checksu
 const NO_WRITES: readonly JournalWrite[] = [];
 
 /**
- * Protects the applications that have no version in force. After a kill, a node applies the unsaved operations again,
- * perhaps with other code. So the node journals its running checksums, and the replay must reproduce them. The operations
- * after the last journal write are not protected.
+ * Protects the acknowledged results of applications. After a kill, a node applies the unsaved operations again,
+ * perhaps with other code. So the node journals its running checksums, and the replay must reproduce them. `CodeCheck`
+ * protects the operations after the last journal write.
  *
  * The replay must come from the node's own journal, before the node takes part in the protocol. Otherwise a node that has missed
  * the operations, and so has no checksums, would apply them with the other code, and its snapshot would end the check.
@@ -56,10 +56,9 @@ export class ReplayCheck {
         this.#expected.set(application, { slot, total });
   }
 
-  /** Whether the node has an application that only the checksums protect. */
+  /** Whether the node has an application that the checksums protect. */
   get isNeeded(): boolean {
-    const { known, code } = this.#applications;
-    return known.deployed.some((application) => code.inForce(application) === null);
+    return this.#applications.known.deployed.length > 0;
   }
 
   /** Whether the replay has not reached the checksums yet. Until then, its results may be wrong, and must not be saved. */
@@ -138,9 +137,7 @@ export class ReplayCheck {
   }
 
   #totals(): Totals {
-    const { known, code, digests } = this.#applications;
-    return known.deployed
-      .filter((application) => code.inForce(application) === null)
-      .map((application) => [application, digests.of(application).totalAt(this.#applied)]);
+    const { known, digests } = this.#applications;
+    return known.deployed.map((application) => [application, digests.of(application).totalAt(this.#applied)]);
   }
 }

@@ -6,11 +6,11 @@ import {
   type ReplicaArguments,
   type ReplicaContext,
 } from '../replica-context.ts';
-import type { AskVersions, VersionsReport } from '../replica-messages.ts';
+import type { AskVersions, Unblocked, VersionsReport } from '../replica-messages.ts';
 import type { Request } from '../sessions/client-messages.ts';
 import { encodeChunk } from '../sessions/command.ts';
 import { offerSnapshot } from '../snapshots/replica-snapshots.ts';
-import { VersionMissingError } from './errors.ts';
+import { CodeChangedError, VersionMissingError } from './errors.ts';
 import {
   dueSwitch,
   isStateUsable,
@@ -25,7 +25,8 @@ import {
  * proposes a switch once they agree. A node that lacks the version in force asks too.
  *
  * A node is blocked if the next slot has an operation of a version that it lacks. Another node may have saved the results,
- * and then sends a snapshot. Otherwise the blocked node stops with an error.
+ * and then sends a snapshot. Otherwise the blocked node stops with an error. A node is also blocked by an operation that
+ * other code of the same version may have applied, until a report confirms it; see `CodeCheck`.
  *
  * A round is one period of the replica's timer: 40 ms by default, and 100 ms between hosts.
  */
@@ -50,7 +51,7 @@ export const actions = {
     rollout.stuckRounds = isStuck(context) ? rollout.stuckRounds + 1 : 0;
     const ask: AskVersions = {
       type: 'askVersions',
-      ...(isBlocked(context) && { blocked: ownVersions(context) }),
+      ...(isBlocked(context) && !awaitsConfirmation(context) && { blocked: ownVersions(context) }),
     };
     const peers = context.members().all.filter((member) => member !== node);
     return [...review(context), ...peers.map((peer) => send(addressOf(peer, 'replica'), ask))];
@@ -69,11 +70,18 @@ export const actions = {
   /** @throws VersionMissingError */
   noteVersions({ context, event }: ReplicaArguments): Effect[] {
     assertReplicaEvent(event, 'versionsReport');
-    const { rollout } = context;
+    const { rollout, state, self } = context;
     if (rollout.round === 0 || !isRollingOut(context)) return [];
-    const { applied, versions } = event;
-    rollout.reports.set(nodeOf(event.from), { applied, versions, round: rollout.round });
-    return review(context);
+    rollout.reports.set(nodeOf(event.from), { ...event, round: rollout.round });
+    state.codeCheck.noteReport(event);
+    if (
+      !awaitsConfirmation(context) ||
+      state.blockerOf(rollout.blocked!.batch) === rollout.blocked!.application
+    )
+      return review(context);
+    rollout.blocked = undefined;
+    rollout.stuckRounds = 0;
+    return [send<Unblocked>(self, { type: 'unblocked' })];
   },
 
   journalChecksums({ context: { state } }: OnlyContext): Effect | undefined {
@@ -82,9 +90,15 @@ export const actions = {
   },
 };
 
-function isRollingOut({ state: { code }, leader, node, closing }: ReplicaContext): boolean {
+function awaitsConfirmation(context: ReplicaContext): boolean {
+  return isBlocked(context) && !context.state.code.missing.includes(context.rollout.blocked!.application);
+}
+
+function isRollingOut(context: ReplicaContext): boolean {
+  const { state, leader, node, closing } = context;
+  const { code } = state;
   if (closing !== undefined) return false;
-  if (code.awaited.length > 0) return true;
+  if (code.awaited.length > 0 || isBlocked(context)) return true;
   return leader === node && code.statuses.some(({ inForce, available }) => available[0] !== inForce);
 }
 
@@ -117,6 +131,11 @@ function refuseIfHopeless(context: ReplicaContext, reports: Reports): void {
   const { state, rollout } = context;
   if (state.installing !== undefined) return;
   const isOverdue = rollout.stuckRounds > PATIENCE_ROUNDS;
+  if (awaitsConfirmation(context)) {
+    const areAllBlocked = context.members().all.every((node) => reports.get(node)?.isBlocked === true);
+    if (isOverdue || areAllBlocked)
+      throw new CodeChangedError(rollout.blocked!.application, state.applied + 1);
+  }
   for (const name of state.code.awaited) {
     const status = state.code.statusOf(name);
     const served = versionServedElsewhere(status, reports);
@@ -136,6 +155,9 @@ function freshReports(context: ReplicaContext): Reports {
   return new Map<string, NodeVersions>([...fresh, [context.node, ownVersions(context)]]);
 }
 
-function ownVersions({ state }: ReplicaContext): NodeVersions {
-  return { applied: state.applied, versions: state.code.statuses };
+function ownVersions(context: ReplicaContext): NodeVersions {
+  const { applied, code, codeCheck, replayCheck } = context.state;
+  // A replay that has not been checked yet confirms nothing.
+  const digests = replayCheck.isPending ? [] : codeCheck.own;
+  return { applied, versions: code.statuses, code: digests, isBlocked: isBlocked(context) };
 }

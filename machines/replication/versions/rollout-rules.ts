@@ -1,10 +1,13 @@
-import type { SwitchChunk } from '../sessions/command.ts';
+import type { CodeDigests, SwitchChunk } from '../sessions/command.ts';
 import type { Version, VersionStatus } from './application-versions.ts';
 
 /** What one node has recently said about itself. */
 export interface NodeVersions {
   readonly applied: number;
   readonly versions: readonly VersionStatus[];
+  readonly code: CodeDigests;
+  /** Whether the node cannot apply its next slot. */
+  readonly isBlocked: boolean;
 }
 
 export interface RolloutMembers {

@@ -154,7 +154,7 @@ function grantIfFree(state: State, name: string): void {
   if (first === undefined) return;
   const [key, id] = first;
   const request = state.get(`request/${id}`)!;
-  const token = (state.get('lastToken') ?? 0) + 1;
+  const token = Math.max(state.get('lastToken') ?? 0, state.restoreFloor) + 1;
   state.delete(key);
   state.put('lastToken', token);
   state.put(`request/${id}`, { ...request, token });

@@ -319,7 +319,8 @@ export async function* restoredWrites(
   const [[, record]] = openChunk(first!) as [[unknown, Uint8Array]];
   const header = decodeHeader(record);
   const nextSession = header.nextSession + SESSIONS_SKIPPED;
-  const value = encodeHeader({ ...header, generation: install.generation, nextSession, anchor });
+  const restored = { floor: header.restored?.floor ?? 0, awaitsFloor: true };
+  const value = encodeHeader({ ...header, generation: install.generation, nextSession, anchor, restored });
   yield [{ key: HEADER_KEY, value }];
 }
 

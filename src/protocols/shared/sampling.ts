@@ -1,7 +1,11 @@
 import { roleOf } from '../../../actors/core/address.ts';
 import type { NodeContents } from '../../../actors/core/inspection/probe.ts';
 import type { Batch } from '../../../machines/replication/sessions/batch.ts';
-import { decodeChunk, type NamedOperation } from '../../../machines/replication/sessions/command.ts';
+import {
+  decodeChunk,
+  type NamedOperation,
+  stampOfSlot,
+} from '../../../machines/replication/sessions/command.ts';
 import { decodeHeader, HEADER_KEY } from '../../../machines/replication/state-records.ts';
 import { valueText } from '../../tools/inspector/samples/sample-node.ts';
 
@@ -48,7 +52,7 @@ export function appliedOnDisk({ store }: NodeContents): number {
 
 export function batchText(batch: Batch): string {
   if (batch.length === 0) return 'no-op';
-  return listText(batch, (bytes) => {
+  return listText(batch.slice(stampOfSlot(batch) === undefined ? 0 : 1), (bytes) => {
     if (bytes.byteLength > DECODED_BYTES_MAX) return `${bytes.byteLength} bytes`;
     const chunk = decodeChunk(bytes);
     if (chunk.kind === 'operations') return listText(chunk.operations, operationText);

@@ -12,7 +12,7 @@ import type { NodeNetwork } from '../../../network/node-network.ts';
 import { saveCompiledCode } from '../../../platform/code-cache.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
 import { importBeside } from '../../../platform/import-beside.ts';
-import { nextTurn, PROCESS_ID, realClock, timeMs } from '../../../platform/real-time.ts';
+import { freshId, nextTurn, PROCESS_ID, realClock, timeMs } from '../../../platform/real-time.ts';
 import { packError, unpackError } from '../../../platform/thread-errors.ts';
 import type { Journal } from '../../../storage/journal.ts';
 import { LmdbJournal } from '../../../storage/lmdb/lmdb-journal.ts';
@@ -171,6 +171,7 @@ export class ThreadWorld implements World {
       random,
       clock,
       timeMs,
+      newSeed: freshId,
       inject,
       tracer,
     };

@@ -1,12 +1,13 @@
 /* Tests whether an `apply` is deterministic, by running it a second time against a recording of the first. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { plainCopy } from '../../../../actors/encoding/plain-data.ts';
+import { currentAmbient } from '../../../../actors/platform/ambient.ts';
 import { isError } from '../../../../actors/support/realms.ts';
 import type {
   Application,
   ApplicationState,
 } from '../../../../machines/replication/application/application.ts';
-import { UnseededWatch } from '../../../tools/simulation/user-protocol/unseeded.ts';
 
 type Outcome = { readonly value: unknown } | { readonly thrown: unknown };
 
@@ -25,10 +26,11 @@ export interface Repeated {
   readonly difference: string | undefined;
 }
 
-const CAUSES = 'Look for a variable outside `state`, or a random id';
+const CAUSES = 'Look for a variable outside `state`';
 
 export function applyTwice(application: Application, operation: unknown, state: ApplicationState): Repeated {
   const original = copyOf(operation);
+  const random = currentAmbient()?.random;
   const accesses: Access[] = [];
   const record: Perform = (call, work) => {
     const outcome = outcomeOf(work);
@@ -50,7 +52,7 @@ export function applyTwice(application: Application, operation: unknown, state: 
     deviation ??= call;
     throw new Error('this run differs from the first');
   };
-  using unseeded = new UnseededWatch(() => 'Let the caller put the value into the operation');
+  if (random !== undefined) random.position = 0;
   const second = comparable(outcomeOf(() => application.apply(original, through(repeat, state))));
   deviation ??= accesses[repeated]?.call;
   const compare = (): string | undefined => {
@@ -58,7 +60,7 @@ export function applyTwice(application: Application, operation: unknown, state: 
     if (deviation !== undefined) return `${again} differed in a call of state.${deviation[0]}. ${CAUSES}`;
     return isDeepStrictEqual(first, second) ? undefined : `${again} had another result. ${CAUSES}`;
   };
-  return { outcome, difference: unseeded.found ?? compare() };
+  return { outcome, difference: compare() };
 }
 
 export function resultOf(outcome: Outcome): unknown {
@@ -70,6 +72,7 @@ export function resultOf(outcome: Outcome): unknown {
 function through(perform: Perform, state: ApplicationState): ApplicationState {
   return {
     position: state.position,
+    restoreFloor: state.restoreFloor,
     get elapsedMs() {
       return state.elapsedMs;
     },

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { isSynodError } from '../../../../actors/support/errors.ts';
 import { ReplicatedState } from '../../../../machines/replication/replicated-state.ts';
+import { ReplayCheck } from '../../../../machines/replication/versions/replay-check.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { hasTypicalSeeds, seeds } from '../../../seeds.ts';
 import { accountOf, Releases } from './releases.ts';
@@ -113,7 +114,10 @@ for (const protocol of PROTOCOL_NAMES)
 
     it('change acknowledged results when a replica applies operations whose version it lacks', async () => {
       const { blockerOf } = ReplicatedState.prototype;
+      const { takeWrites } = ReplayCheck.prototype;
       ReplicatedState.prototype.blockerOf = () => undefined;
+      // The checksums would catch most of the changes.
+      ReplayCheck.prototype.takeWrites = () => [];
       try {
         let changed: string[] = [];
         for (let seed = 1; seed <= 20 && changed.length === 0; seed++)
@@ -121,6 +125,7 @@ for (const protocol of PROTOCOL_NAMES)
         expect(changed).to.not.have.length(0);
       } finally {
         ReplicatedState.prototype.blockerOf = blockerOf;
+        ReplayCheck.prototype.takeWrites = takeWrites;
       }
     });
   });

@@ -4,6 +4,7 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import type { NetworkSettings } from '../../../../actors/hosts/simulated/settings.ts';
 import { NodeRefusesError, type SynodError } from '../../../../actors/support/errors.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
+import { declareCodeDigest } from '../../../../machines/replication/versions/code-check.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
@@ -11,7 +12,8 @@ import { type Drive, driverOf } from '../../../drive.ts';
 
 /**
  * The code of a node, newest version first: `2` is version 2 alone, and `2 1` has version 1 as `previous`. `?2` is the code of
- * version 2 without a `version`, and `none` is a node without the application.
+ * version 2 without a `version`, and `none` is a node without the application. `1=2` is the code of version 2
+ * under the version 1, and `1=1` the code of version 1 in an edited file.
  */
 export type Release = string;
 
@@ -25,11 +27,12 @@ export type Account = Application<
 /** Version n credits n, and stores each result under the operation's id. Version 1 cannot double. A rejection has n in the field that the id names. */
 export function accountOf(release: Release): Account {
   const [own, ...older] = release.split(' ') as [string, ...string[]];
-  const amount = Number(own.replace('?', ''));
+  const [version, code = version] = own.split('=') as [string, string?];
+  const amount = Number(code.replace('?', ''));
   return {
     name: 'account',
     module: import.meta.url,
-    ...(!own.startsWith('?') && { version: own }),
+    ...(!own.startsWith('?') && { version }),
     ...(older.length > 0 && { previous: accountOf(older.join(' ')) }),
     apply([kind, id], state) {
       if (kind === 'double' && amount === 1)
@@ -46,7 +49,9 @@ export function accountOf(release: Release): Account {
 }
 
 export async function application(release: Release): Promise<Account> {
-  return accountOf(release);
+  const account = accountOf(release);
+  declareCodeDigest(account, release);
+  return account;
 }
 
 interface Options {

@@ -1,12 +1,14 @@
 import type { Application } from 'synod';
 
-/** An application whose `draw` operation is non-deterministic. */
+let draws = 1;
+
+/** An application whose `draw` operation differs between the nodes of a simulation, which share this module. */
 export const randomNumbers: Application<'draw' | 'constant', number, null, number> = {
   name: 'random-numbers',
   version: '7',
   module: import.meta.url,
   apply(operation, state) {
-    const drawn = operation === 'draw' ? Math.random() : 1;
+    const drawn = operation === 'draw' ? ++draws : 1;
     state.put('last', { text: 'x'.repeat(1000), drawn });
     return 0;
   },

@@ -68,14 +68,18 @@ describe('the simulation of an application', () => {
     expect(counts.accepted).to.be.above(0);
   });
 
+  it('passes one that reads clocks and random values', async () => {
+    const { counts } = await simulate((_, state) => {
+      state.put('times', [Date.now(), String(Temporal.Now.plainDateISO()), String(process.hrtime.bigint())]);
+      return [Math.random(), randomUUID()];
+    });
+    expect(counts.accepted).to.be.above(0);
+  });
+
   let outside = 0;
   const unrepeatable: Record<string, readonly [Apply, string]> = {
-    'the time': [(_, state) => state.put('day', Math.floor(Date.now() / 1e8)), 'Date is not deterministic'],
-    'the day': [() => String(Temporal.Now.plainDateISO()), 'Temporal.Now is not deterministic'],
-    'the uptime': [() => process.hrtime.bigint() < 0n, 'process.hrtime is not deterministic'],
-    'a rare chance': [() => Math.random() < 1e-9, 'Math.random is not deterministic'],
     'a variable of its module': [() => ++outside, 'had another result'],
-    'a random id': [(_, state) => state.put(randomUUID(), 1), 'differed in a call of state.put'],
+    'a counted id': [(_, state) => state.put(`id ${++outside}`, 1), 'differed in a call of state.put'],
     'a write that only the first run makes': [
       (_, state) => void (++outside % 2 && state.delete('key')),
       'differed in a call of state.delete',
