@@ -19,12 +19,12 @@ transfer.put('ben', String(ben + 4));
 console.log(`transfer: ${await transfer.commit()}`);
 console.log(`anna has ${await client.get('anna')}, ben has ${await client.get('ben')}`);
 
-// A transaction aborts if another write changes a key that it has read before it commits.
+// A commit rejects if another write changes a key that the transaction has read.
 const late = client.begin();
 const balance = Number(await late.get('anna'));
 await client.put('anna', '100');
 late.put('anna', String(balance - 1));
-console.log(`late transaction: ${await late.commit()}, reason: ${late.abortReason}`);
+await late.commit().catch((error) => console.log(`late transaction: ${error.code}, reason: ${error.reason}`));
 
 // A commit needs the vote of every follower, so writes fail while a follower is down.
 await cluster.crash(2);

@@ -80,7 +80,6 @@ export type {
   AbortReason,
   Transaction,
   TransactionOptions,
-  TransactionOutcome,
 } from './client/transactions/transaction.ts';
 export type { TransactionClient } from './client/transactions/transaction-client.ts';
 export type { Watch, WatchEvent, WatchOptions } from './client/watches/watch-events.ts';

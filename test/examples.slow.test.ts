@@ -25,7 +25,7 @@ const EXPECTED_OUTPUT: Record<string, readonly string[]> = {
   'transactions.ts': [
     'transfer: committed',
     'anna has 6, ben has 4',
-    'late transaction: aborted, reason: conflict',
+    'late transaction: SYNOD_ABORTED, reason: conflict',
     'without node 2: SYNOD_ABORTED',
     'with node 2: committed',
   ],

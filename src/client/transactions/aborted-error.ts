@@ -9,16 +9,17 @@ const REASONS: Readonly<Record<AbortReason, string>> = {
   malformed: 'the transaction exceeds a limit',
 };
 
-/** The transaction of a client's `put` or `delete` was aborted. Nothing was changed, so it is safe to retry. */
+/** A transaction was aborted. Nothing was changed, so it is safe to retry. */
 export class AbortedError extends SynodError {
-  readonly reason: AbortReason | undefined;
+  /** After `'conflict'` or `'timeout'`, the same work may commit in a new transaction. */
+  readonly reason: AbortReason;
 
-  constructor(reason: AbortReason | undefined) {
+  constructor(reason: AbortReason) {
     super('SYNOD_ABORTED', `nothing was changed: ${describeAbort(reason)}`);
     this.reason = reason;
   }
 }
 
-export function describeAbort(reason: AbortReason | undefined): string {
-  return reason === undefined ? 'the reason is unknown' : REASONS[reason];
+export function describeAbort(reason: AbortReason): string {
+  return REASONS[reason];
 }

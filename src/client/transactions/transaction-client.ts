@@ -14,7 +14,6 @@ import {
   checkValue,
   Transaction,
   type TransactionOptions,
-  type TransactionOutcome,
   type VersionedValue,
 } from './transaction.ts';
 
@@ -35,7 +34,7 @@ export interface TransactionClientDependencies extends BaseClientDependencies, C
  * await using cluster = await createCluster({ protocol: '2pc', nodes: 3 });
  * await using client = await cluster.client();
  * console.log(await client.put('colour', 'blue')); // committed
- * console.log(await client.compareAndSet('colour', 'red', 'green')); // aborted
+ * console.log(await client.compareAndSet('colour', 'red', 'green')); // false
  * ```
  */
 export class TransactionClient extends BaseClient {
@@ -120,24 +119,31 @@ export class TransactionClient extends BaseClient {
   async delete(key: string, options?: TransactionOptions): Promise<'committed'> {
     const transaction = this.#separateTransaction();
     transaction.delete(key);
-    if ((await transaction.commit(options)) === 'aborted') throw new AbortedError(transaction.abortReason);
-    return 'committed';
+    return transaction.commit(options);
   }
 
   /**
-   * Sets a key in a transaction of its own, provided that its value is `expected`. Otherwise resolves with
-   * `'aborted'`. Pass undefined to require that the key has no value. Fails in the same ways as
-   * {@link Transaction.commit}.
+   * Sets a key in a transaction of its own, provided that its value is `expected`. Pass undefined to require
+   * that the key has no value. Fails in the same ways as {@link put}.
+   *
+   * @returns true if the key was set, and false if it had another value.
+   * @throws AbortedError if the transaction aborts for any other reason, as it does while a follower is down.
    */
   async compareAndSet(
     key: string,
     expected: Value | undefined,
     value: Value,
     options?: TransactionOptions,
-  ): Promise<TransactionOutcome> {
+  ): Promise<boolean> {
     const transaction = this.#separateTransaction();
     transaction.compareAndSet(key, expected, value);
-    return transaction.commit(options);
+    try {
+      await transaction.commit(options);
+      return true;
+    } catch (error) {
+      if (error instanceof AbortedError && error.reason === 'condition') return false;
+      throw error;
+    }
   }
 
   protected endCalls(): void {

@@ -8,6 +8,7 @@ import { encodeTransaction } from '../../../machines/two-phase-commit/transactio
 import { UnknownTransactionError } from '../../errors.ts';
 import { WAIT_OPTIONS } from '../client-options.ts';
 import { keyProblemOf, valueProblemOf } from '../limits.ts';
+import { AbortedError } from './aborted-error.ts';
 import type { Committed } from './commit-session.ts';
 
 /** Options for a read or a commit. */
@@ -15,9 +16,6 @@ export interface TransactionOptions {
   /** Overrides the client's `timeoutMs` for this call. */
   readonly timeoutMs?: number;
 }
-
-/** Whether all of a transaction's changes were applied (`'committed'`) or none (`'aborted'`). */
-export type TransactionOutcome = Committed['outcome'];
 
 /** The value of a key and the transaction that wrote it. `[0, null]` means that the key has no value. */
 export type VersionedValue = readonly [version: TransactionId, value: Value | null];
@@ -50,7 +48,7 @@ const STORE = '2pc';
  * const transaction = (await cluster.client()).begin();
  * const visits = Number((await transaction.get('visits')) ?? 0);
  * transaction.put('visits', String(visits + 1));
- * if ((await transaction.commit()) === 'aborted') console.log(transaction.abortReason);
+ * await transaction.commit(); // Rejects if another client has changed `visits` since the read.
  * ```
  */
 export class Transaction {
@@ -61,7 +59,6 @@ export class Transaction {
   /** Set when a `compareAndSet` fails against a value that this transaction itself has written. */
   #contradictsItself = false;
   #isOpen = true;
-  #abortReason: AbortReason | undefined;
 
   /** Use `client.begin()`. */
   constructor(dependencies: TransactionDependencies) {
@@ -71,14 +68,6 @@ export class Transaction {
   /** True until the transaction is committed or aborted. */
   get isOpen(): boolean {
     return this.#isOpen;
-  }
-
-  /**
-   * The reason why the commit was aborted, or undefined if it was not. After `'conflict'`, a retry may
-   * succeed.
-   */
-  get abortReason(): AbortReason | undefined {
-    return this.#abortReason;
   }
 
   /**
@@ -115,8 +104,8 @@ export class Transaction {
   }
 
   /**
-   * Sets a key, provided that its value is `expected` at commit time. Otherwise the commit aborts. Pass
-   * undefined to require that the key has no value.
+   * Sets a key, provided that its value is `expected` at commit time. Otherwise {@link commit} rejects.
+   * Pass undefined to require that the key has no value.
    */
   compareAndSet(key: string, expected: Value | undefined, value: Value): void {
     this.#assertOpen('a compare-and-set');
@@ -131,11 +120,12 @@ export class Transaction {
 
   /**
    * Commits all changes atomically, provided that the values read are still current and all conditions hold.
-   * Otherwise resolves with `'aborted'`, and {@link abortReason} gives the reason.
+   * Resolves only if the transaction has committed.
    *
    * The client resends the commit as needed, and the cluster executes it at most once. To retry after an
    * abort, begin a new transaction.
    *
+   * @throws AbortedError if the transaction was aborted, and so has changed nothing. Its `reason` says why.
    * @throws UnknownOutcomeError if the transaction has either been committed or never will be. Read the keys
    * before retrying.
    * @throws TimeoutError if no response arrives in time. The transaction may have been committed, or may
@@ -144,7 +134,7 @@ export class Transaction {
    * transaction.
    * @throws BadTransactionError if the transaction is too large. It stays open.
    */
-  async commit(options: TransactionOptions = {}): Promise<TransactionOutcome> {
+  async commit(options: TransactionOptions = {}): Promise<'committed'> {
     this.#assertOpen('a commit');
     checkOptions(WAIT_OPTIONS, options);
     const transaction = encodeTransaction({
@@ -157,7 +147,7 @@ export class Transaction {
     });
     this.#end();
     const committed = await this.#decide(transaction, options);
-    if (committed.outcome === 'aborted') this.#abortReason = committed.reason;
+    if (committed.outcome === 'aborted') throw new AbortedError(committed.reason);
     return committed.outcome;
   }
 

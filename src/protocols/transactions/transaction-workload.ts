@@ -106,9 +106,14 @@ export class TransactionWorkload extends ClientLoop {
       recorded.end('fail');
       return 'aborted by the client';
     }
-    const ending = await this.#recordOutcome(transaction.commit({ timeoutMs }), recorded.writes);
+    const committing = transaction.commit({ timeoutMs });
+    let abortReason: string | undefined;
+    committing.catch((error: unknown) => {
+      if (error instanceof AbortedError) abortReason = error.reason;
+    });
+    const ending = await this.#recordOutcome(committing, recorded.writes);
     recorded.end(ending);
-    return ending === 'ok' ? undefined : (transaction.abortReason ?? ending);
+    return ending === 'ok' ? undefined : (abortReason ?? ending);
   }
 
   async #makeRandomCall(): Promise<void> {
@@ -173,7 +178,7 @@ export class TransactionWorkload extends ClientLoop {
   }
 
   /** Records the outcome of a commit. */
-  async #recordOutcome(outcome: Promise<'committed' | 'aborted'>, writes: readonly Write[]): Promise<Ending> {
+  async #recordOutcome(outcome: Promise<'committed' | boolean>, writes: readonly Write[]): Promise<Ending> {
     const reported = await outcomeOf(outcome);
     const { records, onFinal } = this.#options;
     if (reported === 'aborted' || reported === 'unknown') onFinal(writes, reported);
@@ -205,10 +210,10 @@ async function readOrUnread(reading: Promise<Value | undefined>): Promise<Value 
  * as aborted.
  */
 async function outcomeOf(
-  outcome: Promise<'committed' | 'aborted'>,
+  outcome: Promise<'committed' | boolean>,
 ): Promise<'committed' | FinalOutcome | undefined> {
   try {
-    return await outcome;
+    return (await outcome) ? 'committed' : 'aborted';
   } catch (error) {
     if (error instanceof AbortedError || error instanceof NoLeaderError) return 'aborted';
     if (error instanceof OverloadedError) return 'aborted';

@@ -89,8 +89,12 @@ const commands: Commands<ShellScope, Session> = {
     async act({ cluster, client, print }) {
       const transaction = requireTransaction(client, 'a commit');
       requireLeader(cluster, 'a commit');
-      const outcome = await transaction.commit();
-      print(outcome === 'committed' ? outcome : `aborted: ${describeAbort(transaction.abortReason)}`);
+      try {
+        print(await transaction.commit());
+      } catch (error) {
+        if (!(error instanceof AbortedError)) throw error;
+        print(`aborted: ${describeAbort(error.reason)}`);
+      }
     },
   }),
   abort: plain({
@@ -211,7 +215,7 @@ async function change(
     transaction.abort();
     throw error;
   }
-  if ((await transaction.commit()) === 'aborted') throw new AbortedError(transaction.abortReason);
+  await transaction.commit();
   note(done);
 }
 

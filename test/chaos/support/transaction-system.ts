@@ -1,5 +1,6 @@
 import type { Random } from '../../../actors/core/world.ts';
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
+import { AbortedError } from '../../../src/client/transactions/aborted-error.ts';
 import type { TransactionClient } from '../../../src/client/transactions/transaction-client.ts';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import type {
@@ -140,8 +141,10 @@ async function attempt(
   }
   for (const key of appended) transaction.put(key, JSON.stringify([...(lists.get(key) ?? []), element]));
   try {
-    return { outcome: (await transaction.commit()) === 'committed' ? 'ok' : 'fail', lists };
+    await transaction.commit();
+    return { outcome: 'ok', lists };
   } catch (error) {
+    if (error instanceof AbortedError) return { outcome: 'fail', lists };
     if (error instanceof NoLeaderError || error instanceof OverloadedError) return { outcome: 'fail', lists };
     if (error instanceof TimeoutError || error instanceof UnknownOutcomeError)
       return { outcome: 'info', lists };

@@ -111,9 +111,9 @@ export async function stageWithLeader(options: StageOptions): Promise<LeaderStag
  * ```ts
  * await using stage = await stageWithFollowers({ followers: 1, seed: 1 });
  * const follower = stage.followers[0]!;
- * const outcome = stage.cluster.client().then((client) => client.compareAndSet('a', undefined, '1'));
+ * const outcome = stage.cluster.client().then((client) => client.put('a', '1')).catch(({ code }) => code);
  * await follower.voteNo(await follower.hears('VOTE-REQ'));
- * expect(await stage.run(outcome)).to.equal('aborted');
+ * expect(await stage.run(outcome)).to.equal('SYNOD_ABORTED');
  * ```
  */
 export async function stageWithFollowers(

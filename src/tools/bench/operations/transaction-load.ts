@@ -1,4 +1,3 @@
-import { AbortedError } from '../../../client/transactions/aborted-error.ts';
 import type { TransactionClient } from '../../../client/transactions/transaction-client.ts';
 import type { Workload } from '../workload.ts';
 import type { KeyPool } from './key-pool.ts';
@@ -25,7 +24,7 @@ export function transactionLoad(
       const transaction = client.begin();
       await Promise.all(indexes.map((index) => transaction.get(key(index))));
       for (const index of indexes) transaction.put(key(index), value(pool.valueNumberOf(index) + 1));
-      if ((await transaction.commit()) === 'aborted') throw new AbortedError(transaction.abortReason);
+      await transaction.commit();
       for (const index of indexes) pool.returnWritten(index);
       idle.push(client);
     },

@@ -1,6 +1,6 @@
 import { formatId } from '../../../../machines/shared/transaction-id.ts';
 import { AbortedError } from '../../../client/transactions/aborted-error.ts';
-import type { Transaction, TransactionOutcome } from '../../../client/transactions/transaction.ts';
+import type { Transaction } from '../../../client/transactions/transaction.ts';
 import type { TransactionClient } from '../../../client/transactions/transaction-client.ts';
 import type { TransactionCluster } from '../../../cluster/transactions/transaction-cluster.ts';
 import { hasCode } from '../errors.ts';
@@ -163,7 +163,7 @@ export class TransactionRun implements ScenarioRun {
     return open;
   }
 
-  async #printOutcome(decide: () => Promise<TransactionOutcome>): Promise<void> {
+  async #printOutcome(decide: () => Promise<'committed'>): Promise<void> {
     this.faults.assertReachable();
     // Do not wait for nodes that the script may restart only much later.
     if (!this.#cluster.canDecide()) {
@@ -171,7 +171,8 @@ export class TransactionRun implements ScenarioRun {
       return;
     }
     try {
-      this.#print((await decide()) === 'committed' ? 'COMMIT' : 'ABORT');
+      await decide();
+      this.#print('COMMIT');
     } catch (error) {
       if (error instanceof AbortedError) this.#print('ABORT');
       else if (hasCode(error, UNKNOWN)) this.#print('UNKNOWN');

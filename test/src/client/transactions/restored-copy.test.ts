@@ -4,7 +4,7 @@ import type { CoordinatorKind } from '../../../../src/cluster/transactions/trans
 import { TransactionRoles } from '../../../../src/protocols/transactions/transaction-protocol.ts';
 import { WatchedTransactions } from '../../../../src/protocols/transactions/watched-transactions.ts';
 import { Runner } from '../../../../src/tools/simulation/runner.ts';
-import { codeOf } from '../../../errors.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 
 class Stage implements AsyncDisposable {
   readonly world: WatchedTransactions;
@@ -66,8 +66,8 @@ describe('a client of a transaction cluster that is restored from a copy', () =>
     await stage.restart(() => world.restore(copy));
     await stage.put(client, 'balance', '5');
     transfer.put('balance', '90');
-    expect(await stage.finish(transfer.commit())).to.equal('aborted');
-    expect(transfer.abortReason).to.equal('conflict');
+    const error = await stage.finish(rejectionOf(transfer.commit()));
+    expect(error).to.include({ code: 'SYNOD_ABORTED', reason: 'conflict' });
   });
 
   it('learns the outcome of a transaction in the session of a leader that the copy has never had', async () => {

@@ -100,10 +100,9 @@ describe('Transaction', () => {
     const contradictory = client.begin();
     contradictory.put('a', '1');
     contradictory.compareAndSet('a', '2', '3');
-    const outcome = track(contradictory.commit());
+    const error = rejectionOf(contradictory.commit());
     expect(await submitted(stage)).to.deep.equal([]);
-    expect(outcome.ended).to.equal('aborted');
-    expect(contradictory.abortReason).to.equal('condition');
+    expect(await error).to.include({ code: 'SYNOD_ABORTED', reason: 'condition' });
   });
 
   it('compares binary values by content, and copies them when they are written', async () => {
@@ -130,16 +129,15 @@ describe('Transaction', () => {
     expect(sent?.writes).to.deep.equal([['b', Uint8Array.of(2)]]);
   });
 
-  it('reports the reason for an abort in abortReason', async () => {
+  it('rejects its commit with the reason if it aborts', async () => {
     const { stage, client } = await opened();
     const transaction = client.begin();
     transaction.put('a', '1');
-    const outcome = track(transaction.commit());
+    const error = rejectionOf(transaction.commit());
     await stage.pass();
-    expect(transaction.abortReason).to.equal(undefined);
     await stage.sendOutcomes(7, [1, 'aborted', 'conflict']);
-    expect(outcome.ended).to.equal('aborted');
-    expect(transaction.abortReason).to.equal('conflict');
+    expect(await error).to.include({ code: 'SYNOD_ABORTED', reason: 'conflict' });
+    expect(client.open).to.equal(undefined);
   });
 
   it('commits without contacting the cluster if it is empty', async () => {
@@ -238,7 +236,21 @@ describe('Transaction', () => {
       { reads: [], conditions: [['c', '1']], writes: [['c', '2']] },
     ]);
     await stage.sendOutcomes(7, [1, 'committed', 1], [2, 'committed', 2], [3, 'aborted', 'condition']);
-    expect(calls.map(({ ended }) => ended)).to.deep.equal(['committed', 'committed', 'aborted']);
+    expect(calls.map(({ ended }) => ended)).to.deep.equal(['committed', 'committed', false]);
+  });
+
+  it("resolves the client's compareAndSet with false only if the key had another value", async () => {
+    const { stage, client } = await opened();
+    const calls = ['a', 'b', 'c', 'd'].map((key) => track(client.compareAndSet(key, undefined, '1')));
+    await submitted(stage);
+    await stage.sendOutcomes(
+      7,
+      [1, 'committed', 1],
+      [2, 'aborted', 'condition'],
+      [3, 'aborted', 'timeout'],
+      [4, 'aborted', 'vote'],
+    );
+    expect(calls.map(({ ended }) => ended)).to.deep.equal([true, false, 'SYNOD_ABORTED', 'SYNOD_ABORTED']);
   });
 
   it("rejects the client's put and delete with the reason if it aborts", async () => {

@@ -53,8 +53,12 @@ describe('TransactionCluster with real threads and disks', () => {
           const sum = Number((await transaction.get('sum')) ?? 0);
           transaction.put('sum', String(sum + 1));
           transaction.put(`own-${number}`, String(added));
-          if ((await transaction.commit()) === 'committed') added += 1;
-          else expect(transaction.abortReason).to.equal('conflict');
+          try {
+            await transaction.commit();
+            added += 1;
+          } catch (error) {
+            expect(error).to.include({ code: 'SYNOD_ABORTED', reason: 'conflict' });
+          }
         }
       }),
     );

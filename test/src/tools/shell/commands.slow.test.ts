@@ -249,6 +249,7 @@ describe('the commands of the table', () => {
     expect(await type('status')).to.include('node 1 is blocked');
     expect(await type('restart 0', 'get a')).to.equal('a = 1');
     expect(await codeOf(type('voteNo 1', 'set a 2'))).to.equal('SYNOD_ABORTED');
+    expect(await type('voteNo 1', 'begin', 'set a 2', 'commit')).to.include('aborted: a follower voted no');
   });
 
   it('refuse to schedule the crash of a node that is down, in a script', async () => {
