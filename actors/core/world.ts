@@ -98,6 +98,8 @@ export interface Clock {
    * that no fault has occurred. If this is undefined, use {@link after}.
    */
   readonly poll?: ((ms: number, run: () => void) => Cancel) | undefined;
+  /** Returns the wall-clock time, which also advances while the computer is suspended. Undefined if `now` always does. */
+  readonly dateMs?: (() => number) | undefined;
   /** Returns the total time for which the thread has been running code, and so could not notice an event. */
   readonly busyMs?: (() => number) | undefined;
   /** Declares that the caller has done units of work, such as operations, for which a simulation lets time pass. */

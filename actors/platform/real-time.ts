@@ -28,6 +28,7 @@ const THREAD_START_MS = -threadMs() + monotonicMs();
 /** The machine's monotonic clock. Threads agree on it to within the time between two clock reads. */
 export const realClock: Clock = {
   now: () => THREAD_START_MS + threadMs(),
+  dateMs: wallClockMs,
   soon: (run) => {
     startImmediate(run);
   },

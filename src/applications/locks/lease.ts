@@ -5,7 +5,9 @@ import { abortError, PERSISTENT } from '../../client/call-group.ts';
 import { Client } from '../../client/client.ts';
 import { ClosedError } from '../../errors.ts';
 import { type LockRequest, lockService } from './application.ts';
+import { checkOnRead } from './checked-signals.ts';
 import { Grants } from './grants.ts';
+import { startLeaseClock } from './lease-clock.ts';
 
 /** A release must reach the cluster even after its timeout, and a busy client must not reject a renewal. */
 const persistentLocks: typeof lockService = Object.assign({ [PERSISTENT]: true }, lockService);
@@ -28,9 +30,16 @@ export class LockLostError extends SynodError {
       why === 'released'
         ? `the lock "${name}" was released. Acquire it again to continue`
         : `the lock "${name}" was lost, because its lease was not renewed in time. Stop its work, and acquire it again. ` +
-            'If the cluster was available, this process or its network was too slow: raise leaseMs',
+            'If the cluster was available, this computer was suspended, or this process or its network was too slow: raise leaseMs',
     );
   }
+}
+
+/** The moment before an operation was sent, from which the holder counts the lease that the operation renews. */
+interface Sent {
+  readonly ms: number;
+  /** Also counts the time for which the computer has been suspended since then. */
+  readonly clock: Clock;
 }
 
 /** One request for a lock, from its first operation to its release. */
@@ -47,7 +56,8 @@ export class Lease {
   /** Ends the renewals, which continue while a task is stopping. */
   readonly #ended = new AbortController();
   readonly #cancelClosing: Cancel;
-  #deadlineMs = Number.POSITIVE_INFINITY;
+  /** When the last operation that has renewed the lease was sent. Undefined until the lock is held. */
+  #renewed: Sent | undefined;
   #cancelDeadline: Cancel | undefined;
   #released: Promise<void> | undefined;
 
@@ -58,7 +68,7 @@ export class Lease {
     this.#request = { ...request, id: Grants.of(client).newId() };
     this.#cancelClosing = beforeClose(() => this.#close());
     checkOnRead(this.signal, () => {
-      if (!this.#ended.signal.aborted && clock.now() >= this.#deadlineMs) this.#expire();
+      if (!this.#ended.signal.aborted && this.#isOverdue) this.#expire();
     });
   }
 
@@ -105,7 +115,7 @@ export class Lease {
     const options = waits ? { signal, timeoutMs: NO_TIMEOUT } : { signal };
     using grant = Grants.of(this.#client).expect(operation.id);
     for (let attempt = 1, lateGrants = 0; ; attempt++) {
-      const sentMs = this.#clock.now();
+      const sent = this.#beforeSending();
       const result = await this.#client
         .execute(persistentLocks, { ...operation, attempt }, options)
         .catch(ignoreTransient(waits));
@@ -119,9 +129,9 @@ export class Lease {
         await sleep(this.#clock, Math.min(waitMs, this.#renewalMs), AbortSignal.any([signal, granted]));
         signal.throwIfAborted();
         // A grant keeps the lease that this operation has renewed, so the holder needs no operation until a renewal is due.
-        const isRecent = this.#clock.now() < sentMs + this.#renewalMs;
-        if (granted.aborted && isRecent && this.#hold(sentMs)) return granted.reason;
-      } else if (this.#hold(sentMs)) {
+        const isRecent = sent.clock.now() < sent.ms + this.#renewalMs;
+        if (granted.aborted && isRecent && this.#hold(sent)) return granted.reason;
+      } else if (this.#hold(sent)) {
         return result.token;
       } else if (++lateGrants % 2 === 0) {
         // The round trip is too long for this lease. Further renewals would only block the others.
@@ -134,42 +144,54 @@ export class Lease {
   }
 
   /** Begins to hold the lock under the lease of an operation. Returns false if that lease is over already. */
-  #hold(sentMs: number): boolean {
-    if (!this.#extend(sentMs)) return false;
-    void this.#keepRenewing(sentMs);
+  #hold(sent: Sent): boolean {
+    if (!this.#extend(sent)) return false;
+    void this.#keepRenewing(sent);
     return true;
   }
 
-  async #keepRenewing(acquiredMs: number): Promise<void> {
+  async #keepRenewing(acquired: Sent): Promise<void> {
     const { signal } = this.#ended;
     const operation = { type: 'renew', id: this.#request.id } as const;
-    for (let dueMs = acquiredMs + this.#renewalMs; ;) {
-      await sleep(this.#clock, dueMs - this.#clock.now(), signal);
+    let sent = acquired;
+    for (let dueMs = sent.ms + this.#renewalMs; ;) {
+      await sleep(sent.clock, dueMs - sent.clock.now(), signal);
       if (signal.aborted) return;
-      const sentMs = this.#clock.now();
+      sent = this.#beforeSending();
       const isHeld = await this.#client
         .execute(persistentLocks, operation, { timeoutMs: NO_TIMEOUT })
         .catch(() => undefined);
       if (signal.aborted) return;
       // The owner may have seen the old deadline pass.
-      if (isHeld === false || this.#clock.now() >= this.#deadlineMs) return this.#expire();
-      if (isHeld) this.#extend(sentMs);
-      dueMs = isHeld ? sentMs + this.#renewalMs : this.#clock.now() + RETRY_MS;
+      if (isHeld === false || this.#isOverdue) return this.#expire();
+      if (isHeld) this.#extend(sent);
+      dueMs = isHeld ? sent.ms + this.#renewalMs : sent.clock.now() + RETRY_MS;
     }
+  }
+
+  #beforeSending(): Sent {
+    return { ms: this.#clock.now(), clock: startLeaseClock(this.#clock) };
   }
 
   /**
    * Notes that an operation has renewed the lease. The cluster counts from its arrival, and the holder from before it was sent.
    * Returns false if that time is up already.
    */
-  #extend(sentMs: number): boolean {
-    const deadlineMs = sentMs + SAFE_PART * this.#request.leaseMs;
-    const remainingMs = deadlineMs - this.#clock.now();
+  #extend(sent: Sent): boolean {
+    const remainingMs = this.#remainingMs(sent);
     if (remainingMs <= 0) return false;
-    this.#deadlineMs = deadlineMs;
+    this.#renewed = sent;
     this.#cancelDeadline?.();
-    this.#cancelDeadline = this.#clock.after(remainingMs, () => this.#expire());
+    this.#cancelDeadline = sent.clock.after(remainingMs, () => this.#expire());
     return true;
+  }
+
+  #remainingMs(sent: Sent): number {
+    return sent.ms + SAFE_PART * this.#request.leaseMs - sent.clock.now();
+  }
+
+  get #isOverdue(): boolean {
+    return this.#renewed !== undefined && this.#remainingMs(this.#renewed) <= 0;
   }
 
   get #renewalMs(): number {
@@ -206,17 +228,6 @@ export class Lease {
     await sleep(this.#clock, CLOSE_MS, settled.signal);
     return settled.signal.aborted;
   }
-}
-
-/** Makes a signal call `check` before it reports its state, because a blocked event loop runs no timer. */
-function checkOnRead(signal: AbortSignal, check: () => void): void {
-  for (const name of ['aborted', 'reason', 'throwIfAborted'])
-    Object.defineProperty(signal, name, {
-      get() {
-        check();
-        return Reflect.get(AbortSignal.prototype, name, signal);
-      },
-    });
 }
 
 function ignoreTransient(isRetried: boolean): (error: unknown) => undefined {

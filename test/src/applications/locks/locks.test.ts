@@ -311,6 +311,56 @@ describe('`tryAcquire`', () => {
   });
 });
 
+describe('a lock on a computer that is suspended', () => {
+  async function start() {
+    const service = await Service.start('raft');
+    const holder = service.add();
+    holder.dateOffsetMs = 0;
+    const lock = await service.drive(openLocks(holder.client).acquire('a'));
+    return Object.assign(service, { holder, lock });
+  }
+
+  const derivations: Record<string, (signal: AbortSignal) => AbortSignal> = {
+    'its signal': (signal) => signal,
+    'a derived signal': (signal) => AbortSignal.any([new AbortController().signal, signal]),
+    'a signal that is derived twice': (signal) =>
+      AbortSignal.any([AbortSignal.any([signal].values() as never)]),
+  };
+  for (const [what, derive] of Object.entries(derivations))
+    it(`is lost after its lease, as ${what} reports before any timer runs`, async () => {
+      await using test = await start();
+      const signal = derive(test.lock.signal);
+      expect(signal.aborted).to.equal(false);
+      test.holder.dateOffsetMs = LEASE_MS;
+      expect(signal.aborted).to.equal(true);
+      expect(signal.reason).to.include({ code: 'SYNOD_LOCK_LOST' });
+    });
+
+  it('emits the abort event soon after the computer resumes', async () => {
+    await using test = await start();
+    const aborted = once(test.lock.signal, 'abort');
+    test.holder.dateOffsetMs = LEASE_MS;
+    await test.drive(aborted, 300);
+  });
+
+  it('is renewed in time after each suspension that is shorter than its lease', async () => {
+    await using test = await start();
+    for (let count = 1; count <= 3; count++) {
+      test.holder.dateOffsetMs = count * 0.8 * LEASE_MS;
+      await test.wait(500);
+    }
+    await test.wait(LEASE_MS);
+    expect(test.lock.signal.aborted).to.equal(false);
+  });
+
+  it('is lost in time if the wall clock is set back', async () => {
+    await using test = await start();
+    test.holder.isCutOff = true;
+    test.holder.dateOffsetMs = -10 * LEASE_MS;
+    await test.drive(once(test.lock.signal, 'abort'), LEASE_MS);
+  });
+});
+
 describe('`whileHolding`', () => {
   it('settles like its task, and releases the lock', async () => {
     await using service = await Service.start('raft');

@@ -32,12 +32,19 @@ export const batches: Application<Writes, number, null, null> = {
 export class Instance {
   readonly client: Client;
   isCutOff = false;
+  /** How far the wall clock has moved without the monotonic clock, as during a suspension. Undefined without a wall clock. */
+  dateOffsetMs: number | undefined;
   readonly #world: SimulatedHost;
   #pausedUntilMs = 0;
 
   constructor(name: string, world: SimulatedHost, cluster: Cluster, clockRate: number) {
     this.#world = world;
+    const dateMs = (): number => world.clock.now() * clockRate + this.dateOffsetMs!;
+    const hasDate = (): boolean => this.dateOffsetMs !== undefined;
     const clock: Clock = {
+      get dateMs() {
+        return hasDate() ? dateMs : undefined;
+      },
       now: () => world.clock.now() * clockRate,
       soon: (run) => world.clock.soon(() => this.#whenAwake(run)),
       after: (ms, run) => {
