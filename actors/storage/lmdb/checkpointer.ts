@@ -149,13 +149,14 @@ export class Checkpointer {
    */
   async close(isLast: boolean): Promise<void> {
     try {
-      // Flush first, because the writer may have stopped between a write and its flush.
-      this.log.append([]);
       const segments = new LogSegments(this.#mark);
       for (const entries of this.log.recover(this.#mark)) {
         for (const entry of entries) segments.add(entry);
+        this.log.rewriteUnacknowledged(entries);
         await nextTurn();
       }
+      // Each checkpoint records that the log holds all these entries, so they must be durable first.
+      this.log.append([]);
       const { extents, logged } = segments.checkpoint();
       for (const [index, { dead }] of extents.entries()) {
         if (dead === 'all') continue;

@@ -181,6 +181,22 @@ export class WriteAheadLog {
   }
 
   /**
+   * Writes entries from {@link recover} again if the receipt does not cover them, so that the next flush makes them durable.
+   * After a failed flush, Linux keeps the data in the page cache but marks it as clean, and later flushes skip it.
+   */
+  rewriteUnacknowledged(entries: readonly LogEntry[]): void {
+    if (entries.length === 0) return;
+    const acknowledged = this.#readReceipt() ?? 0;
+    for (const { sequence, position, runs } of entries) {
+      if (sequence <= acknowledged) continue;
+      // Use the bytes that were verified, in which the header precedes the run. The cache may have dropped them since.
+      const { buffer, byteOffset, length } = runs[0]!;
+      const entry = new Uint8Array(buffer, byteOffset - HEADER_BYTES, HEADER_BYTES + length);
+      withDiskErrors(this.#folder, () => writeAll(this.#file, [entry], position));
+    }
+  }
+
+  /**
    * Verifies the acknowledged entries after a mark while another thread may append more. Yields the number of bytes read.
    * @throws CorruptJournalError
    */

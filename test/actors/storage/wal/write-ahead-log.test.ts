@@ -1,13 +1,25 @@
-import { copyFileSync, cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import fs, {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { MessageChannel } from 'node:worker_threads';
 import { expect } from 'chai';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { Checkpointer } from '../../../../actors/storage/lmdb/checkpointer.ts';
+import { Environment } from '../../../../actors/storage/lmdb/environment.ts';
 import { LmdbJournal } from '../../../../actors/storage/lmdb/lmdb-journal.ts';
 import { packTransaction } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
 import { entryChecksumOf } from '../../../../actors/storage/wal/entry-checksum.ts';
+import { rejectionOf } from '../../../errors.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
+import { withFs } from '../changed-fs.ts';
 import { throughLog } from './log-entries.ts';
 
 const SETTINGS = {
@@ -127,6 +139,40 @@ describe('write-ahead log', () => {
     await crashAfter(20);
     interrupt(5);
     expect(await recovered()).to.deep.equal(upTo(20));
+  });
+
+  it('survives a power failure during the recovery of an entry whose flush has failed', async () => {
+    // The third entry starts the second segment, so recovery needs two commits.
+    await crashAfter(3, 400_000);
+    interrupt(3);
+    const path = join(dead(), LOG);
+    // The file stands for the page cache. The disk lacks the third entry, and gets only what is written from now on.
+    const disk = readFileSync(path).fill(0, 1024 * 1024);
+    const dirty: [bytes: Buffer, position: number][] = [];
+    const isLog = (file: number) => fs.fstatSync(file).ino === fs.statSync(path).ino;
+    const { writevSync } = fs;
+    const tracking = {
+      writevSync(file: number, runs: readonly Uint8Array[], position: number) {
+        if (isLog(file)) dirty.push([Buffer.concat(runs), position]);
+        return writevSync(file, runs, position);
+      },
+      fdatasyncSync(file: number) {
+        if (isLog(file)) for (const [bytes, position] of dirty.splice(0)) disk.set(bytes, position);
+      },
+    } as Partial<typeof fs>;
+    const environment = new Environment(dead(), SETTINGS);
+    const commit = environment.commit.bind(environment);
+    const powerFailure = new Error('the power has failed');
+    environment.commit = (...args) => {
+      commit(...args);
+      throw powerFailure;
+    };
+    const error = await withFs(tracking, () => rejectionOf(Checkpointer.open(dead(), environment)));
+    expect(error).to.equal(powerFailure);
+    expect(environment.logMark).to.include({ sequence: 2, logged: 3 });
+    await environment.close();
+    writeFileSync(path, disk);
+    expect(await recovered()).to.deep.equal(upTo(3));
   });
 
   it('drops an unacknowledged last entry that a torn write left with an intact stale record', async () => {
