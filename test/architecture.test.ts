@@ -107,7 +107,7 @@ const IMPURE = [
   /\bsetInterval\b/,
   /\bsetImmediate\b/,
   // Hashing and parsing certificates involve no randomness.
-  /(?<!import \{ (?:createPrivateKey, X509Certificate|createHash) \} from ')node:crypto/,
+  /(?<!import \{ (?:createPrivateKey, X509Certificate|createHash|createHmac, timingSafeEqual) \} from ')node:crypto/,
   /node:timers/,
 ];
 /** The code that runs on nodes, and therefore also in the simulator. */

@@ -14,6 +14,7 @@ import {
   type Welcome,
 } from './handshake.ts';
 import { Retries } from './retries.ts';
+import { DialerProof, describeFault, type SecretFault, SecretMismatchError } from './secret-proof.ts';
 import { FrameSocket } from './transports/frame-socket.ts';
 import type { Transport } from './transports/transport.ts';
 import { OtherReleaseError } from './wire.ts';
@@ -36,7 +37,7 @@ export interface DialerHandlers {
   frame(frame: Uint8Array<ArrayBuffer>): void;
   /** Called repeatedly while a frame is arriving slowly. */
   arriving?(): void;
-  /** `roundTripMs` is the time between the hello and the welcome. */
+  /** `roundTripMs` is the time between this side's last frame of the handshake and the welcome. */
   up(welcome: Welcome, roundTripMs: number): void;
   /** Called when the peer announces a change in the nodes or addresses that it knows. */
   updated(welcome: Welcome): void;
@@ -142,6 +143,8 @@ export class Dialer {
     this.#address = addresses[this.#attempts++ % addresses.length] ?? '';
     this.#rejected = undefined;
     let isWelcome = false;
+    /** Set while the peer has yet to prove the secret. */
+    let proof: DialerProof | undefined;
     let cancelLimit: Cancel | undefined;
     // The limit applies to each stage, because all of them together take three round trips with TLS.
     const beginStage = (): void => {
@@ -151,10 +154,16 @@ export class Dialer {
         if (!isWelcome) connection.destroy(new Error('the handshake timed out'));
       });
     };
-    const socket = this.#transport.dial(this.#address, this.#handlers.hello().from, (isNode) => {
+    const socket = this.#transport.dial(this.#address, this.#handlers.hello().from, (isNode, reached) => {
       beginStage();
-      if (isNode) connection.send(packHandshake(this.#handlers.hello()));
-      else this.#reject(connection, { reason: 'it has a client certificate, not a node certificate' });
+      if (!isNode) {
+        this.#reject(connection, { reason: 'it has a client certificate, not a node certificate' });
+        return;
+      }
+      const { secret } = this.#transport;
+      const hello = this.#handlers.hello();
+      if (secret !== undefined) proof = new DialerProof(secret, hello, reached!);
+      connection.send(proof?.hello ?? packHandshake(hello));
     });
     if (socket === undefined) {
       this.#clock.soon(() => this.#handleClose(new Error('its address cannot be dialed')));
@@ -165,7 +174,9 @@ export class Dialer {
         // Frames still arrive during a graceful close. One that announces a member would make the owner dial it.
         if (this.#isClosed && (!isWelcome || isForConnection(frame))) return;
         if (isWelcome) this.#receive(frame);
-        else isWelcome = this.#handleResponse(frame, connection);
+        else if (this.#rejectOtherRelease(frame, connection)) return;
+        else if (proof === undefined) isWelcome = this.#handleResponse(frame, connection);
+        else if (this.#continueProof(proof, frame, connection, beginStage)) proof = undefined;
       },
       arriving: () => this.#handlers.arriving?.(),
       closed: (reason) => {
@@ -189,19 +200,50 @@ export class Dialer {
     this.#connection?.destroy(unpackError({ name: 'Error', message: update.reason, code, stack: undefined }));
   }
 
+  get #peerAtAddress(): string {
+    return `${this.#peer === ANY_NODE ? 'the node' : `node ${this.#peer}`} at ${this.#address}`;
+  }
+
+  /** Returns whether the frame is a response of another release, and rejects the peer if so. */
+  #rejectOtherRelease(frame: Uint8Array, connection: FrameSocket): boolean {
+    const otherVersion = unpackOtherAnswer(frame);
+    if (otherVersion === undefined) return false;
+    const error = new OtherReleaseError(this.#peerAtAddress, otherVersion);
+    this.#reject(connection, { reason: error.message }, undefined, error);
+    return true;
+  }
+
+  /** Returns whether the peer has now proved the secret. */
+  #continueProof(
+    proof: DialerProof,
+    frame: Uint8Array,
+    connection: FrameSocket,
+    beginStage: () => void,
+  ): boolean {
+    const step = proof.receive(frame);
+    if (step.kind === 'failed') this.#rejectSecret(connection, step.fault);
+    if (step.kind === 'continue') {
+      beginStage();
+      connection.send(step.reply);
+    }
+    return step.kind === 'proven';
+  }
+
+  #rejectSecret(connection: FrameSocket, fault: SecretFault): void {
+    const error = new SecretMismatchError(this.#peerAtAddress, fault);
+    this.#reject(connection, { reason: describeFault(fault) }, undefined, error);
+  }
+
   /**
    * Handles the response to the hello. Returns whether the peer is the intended node and the connection is
    * ready for frames.
    */
   #handleResponse(frame: Uint8Array, connection: FrameSocket): boolean {
-    const otherVersion = unpackOtherAnswer(frame);
-    if (otherVersion !== undefined) {
-      const name = this.#peer === ANY_NODE ? 'the node' : `node ${this.#peer}`;
-      const error = new OtherReleaseError(`${name} at ${this.#address}`, otherVersion);
-      this.#reject(connection, { reason: error.message }, undefined, error);
+    const answer = unpackAnswer(frame);
+    if (answer?.synod === 'refusal' && answer.fault === 'insecureDialer') {
+      this.#rejectSecret(connection, answer.fault);
       return false;
     }
-    const answer = unpackAnswer(frame);
     if (answer?.synod !== 'welcome') {
       this.#reject(connection, answer ?? { reason: 'it does not speak the Synod protocol' }, answer);
       return false;

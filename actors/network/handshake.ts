@@ -30,6 +30,22 @@ export interface Hello {
   readonly address?: string;
   /** Undefined for clients. */
   readonly standing?: Standing;
+  /** Sent by a process that has a secret. The listener then responds with a {@link Challenge}. */
+  readonly nonce?: string;
+}
+
+/** Asks the sender of a {@link Hello} for a {@link Proof}. See secret-proof.ts. */
+export interface Challenge {
+  readonly synod: 'challenge';
+  readonly nonce: string;
+}
+
+/** Shows that the sender knows the secret. */
+export interface Proof {
+  readonly synod: 'proof';
+  readonly proof: string;
+  /** The IP address and port to which the sender has connected. Undefined for the listener. */
+  readonly reached?: string;
 }
 
 /** The response to an accepted {@link Hello}. */
@@ -59,6 +75,8 @@ export interface Refusal {
    * follows soon.
    */
   readonly isTemporary?: boolean;
+  /** The `SecretFault`, if the proof of the secret has failed. */
+  readonly fault?: string;
   readonly standing?: Standing;
 }
 
@@ -76,12 +94,16 @@ const STATED_VERSIONS = {
   hello: { versions: { min: WIRE_VERSION, max: WIRE_VERSION } },
   welcome: { version: WIRE_VERSION },
   refusal: { version: WIRE_VERSION },
+  challenge: {},
+  proof: {},
   progress: {},
 };
 
 type ReceivedHello = Partial<Hello> & { readonly versions?: { readonly max?: unknown } };
 
-export function packHandshake(message: Hello | Welcome | Refusal | Progress): Uint8Array<ArrayBuffer> {
+export function packHandshake(
+  message: Hello | Challenge | Proof | Welcome | Refusal | Progress,
+): Uint8Array<ArrayBuffer> {
   return pack({ ...message, ...STATED_VERSIONS[message.synod] });
 }
 
@@ -156,7 +178,8 @@ function hasValidStanding(message: { readonly standing?: unknown } | undefined):
   return message?.standing === undefined || isStanding(message.standing);
 }
 
-function unpackObject(frame: Uint8Array): object | undefined {
+/** Decodes a frame without validating it. Returns undefined unless it holds an object. */
+export function unpackObject(frame: Uint8Array): object | undefined {
   try {
     const value = unpack(frame);
     return typeof value === 'object' && value !== null ? value : undefined;

@@ -11,6 +11,7 @@ import {
   unpackOtherHello,
   type Welcome,
 } from './handshake.ts';
+import { describeFault, ListenerProof, type SecretFault } from './secret-proof.ts';
 import { FrameSocket } from './transports/frame-socket.ts';
 import { type Caller, CONNECTIONS_MAX, type Transport } from './transports/transport.ts';
 import { OtherReleaseError } from './wire.ts';
@@ -23,6 +24,21 @@ const PENDING_HANDSHAKES_MAX = 256;
 
 /** The maximum number of rejections that are remembered in order to report each only once. */
 const REPORTED_REFUSALS_MAX = 100;
+
+interface Challenged {
+  readonly name: 'challenged';
+  readonly hello: Hello;
+  readonly proof: ListenerProof;
+}
+
+/** How far the handshake of a connection has come. */
+type Stage =
+  | { readonly name: 'new' }
+  | Challenged
+  | { readonly name: 'refused' }
+  | { readonly name: 'open'; readonly hello: Hello };
+
+const REFUSED: Stage = { name: 'refused' };
 
 export interface ListenerHandlers {
   /**
@@ -52,6 +68,7 @@ export class Listener {
   readonly #connections = new Set<FrameSocket>();
   readonly #reportedRefusals = new Set<string>();
   #pendingHandshakes = 0;
+  #announced = '';
 
   constructor(clock: Clock, transport: Transport, handlers: ListenerHandlers) {
     this.#clock = clock;
@@ -59,8 +76,12 @@ export class Listener {
     this.#handlers = handlers;
   }
 
-  /** @throws AddressError if the port is in use, or the address does not belong to this machine. */
-  async listen(address: string): Promise<void> {
+  /**
+   * @param announced The address that others dial, which may be that of a forwarder.
+   * @throws AddressError if the port is in use, or the address does not belong to this machine.
+   */
+  async listen(address: string, announced: string): Promise<void> {
+    this.#announced = announced;
     await this.#transport.listen(address, {
       accept: (socket, caller) => this.#accept(socket, caller),
     });
@@ -70,51 +91,85 @@ export class Listener {
     for (const connection of this.#connections) connection.end();
   }
 
-  #accept(socket: Duplex, { name: from, mayBeNode }: Caller): void {
+  #accept(socket: Duplex, caller: Caller): void {
     if (this.#pendingHandshakes >= PENDING_HANDSHAKES_MAX || this.#connections.size >= CONNECTIONS_MAX) {
       socket.destroy();
       return;
     }
     this.#pendingHandshakes += 1;
-    let hello: Hello | undefined;
-    let isAnswered = false;
+    let stage: Stage = { name: 'new' };
     const connection = new FrameSocket(socket, this.#clock, HANDSHAKE_BYTES_MAX, {
       frame: (frame) => {
-        if (hello !== undefined) {
-          this.#handlers.frame(frame, hello);
+        if (stage.name === 'open') {
+          this.#handlers.frame(frame, stage.hello);
           return;
         }
         // A rejected connection gets no second handshake.
-        if (isAnswered) return;
-        isAnswered = this.#refuseOtherRelease(frame, connection, from);
-        if (isAnswered) return;
-        const received = unpackHello(frame);
-        if (received === undefined) {
-          connection.destroy(new Error('it does not speak the Synod protocol'));
-          return;
-        }
-        isAnswered = true;
-        hello = this.#greet(received, mayBeNode, connection, from);
-        if (hello === undefined) return;
+        if (stage.name === 'refused') return;
+        stage =
+          stage.name === 'new'
+            ? this.#handleHello(frame, caller, connection)
+            : this.#handleProof(frame, stage, caller, connection);
+        if (stage.name !== 'open') return;
         this.#pendingHandshakes -= 1;
-        this.#handlers.opened(hello, connection);
+        this.#handlers.opened(stage.hello, connection);
       },
-      arriving: () => this.#handlers.arriving?.(hello!),
+      arriving: () => {
+        if (stage.name === 'open') this.#handlers.arriving?.(stage.hello);
+      },
       closed: (reason) => {
         cancelLimit();
         this.#connections.delete(connection);
-        if (hello !== undefined) {
-          this.#handlers.closed(hello, connection);
+        if (stage.name === 'open') {
+          this.#handlers.closed(stage.hello, connection);
           return;
         }
         this.#pendingHandshakes -= 1;
-        if (reason !== undefined && !isAnswered) this.#handlers.refused(from, reason.message);
+        // A caller that stops during the challenge has done nothing wrong.
+        if (reason !== undefined && stage.name === 'new') this.#handlers.refused(caller.name, reason.message);
       },
     });
     this.#connections.add(connection);
     const cancelLimit = this.#clock.after(HANDSHAKE_MS_MAX, () => {
-      if (hello === undefined) connection.destroy(new Error('it did not send a handshake in time'));
+      if (stage.name !== 'open') connection.destroy(new Error('it did not send a handshake in time'));
     });
+  }
+
+  #handleHello(frame: Uint8Array, caller: Caller, connection: FrameSocket): Stage {
+    if (this.#refuseOtherRelease(frame, connection, caller.name)) return REFUSED;
+    const hello = unpackHello(frame);
+    if (hello === undefined) {
+      connection.destroy(new Error('it does not speak the Synod protocol'));
+      return { name: 'new' };
+    }
+    const { secret } = this.#transport;
+    if (hello.nonce === undefined && secret === undefined) return this.#greet(hello, caller, connection);
+    if (hello.nonce === undefined) return this.#refuseSecret('insecureDialer', caller, connection);
+    if (secret === undefined) return this.#refuseSecret('insecureListener', caller, connection);
+    const proof = new ListenerProof(secret, frame, { local: caller.reached!, announced: this.#announced });
+    connection.send(proof.challenge);
+    return { name: 'challenged', hello, proof };
+  }
+
+  #handleProof(
+    frame: Uint8Array,
+    { hello, proof }: Challenged,
+    caller: Caller,
+    connection: FrameSocket,
+  ): Stage {
+    const step = proof.receive(frame);
+    if (step.kind === 'failed') return this.#refuseSecret(step.fault, caller, connection);
+    connection.send(step.reply);
+    return this.#greet(hello, caller, connection);
+  }
+
+  /** The caller is not authenticated, so it learns nothing about the node, and the name in its hello is not logged. */
+  #refuseSecret(fault: SecretFault, caller: Caller, connection: FrameSocket): Stage {
+    const reason = describeFault(fault);
+    connection.send(packHandshake({ synod: 'refusal', reason, fault }));
+    connection.end();
+    if (this.#isNewRefusal('', reason)) this.#handlers.refused(caller.name, reason);
+    return REFUSED;
   }
 
   /** Returns whether the frame is a hello of another release, and refuses it if so. */
@@ -132,19 +187,19 @@ export class Listener {
     return true;
   }
 
-  /** Responds to a hello. Returns the hello if the connection is accepted. */
-  #greet(hello: Hello, mayBeNode: boolean, connection: FrameSocket, from: string): Hello | undefined {
+  /** Responds to the hello of an authenticated caller. */
+  #greet(hello: Hello, { name: from, mayBeNode }: Caller, connection: FrameSocket): Stage {
     const answer = this.#handlers.answer(hello, mayBeNode);
     connection.send(packHandshake(answer));
     if (answer.synod === 'welcome') {
       connection.trust();
       this.#reportedRefusals.clear();
-      return hello;
+      return { name: 'open', hello };
     }
     if (answer.isTemporary !== true && this.#isNewRefusal(hello.from, answer.reason))
       this.#handlers.refused(`${hello.from} at ${from}`, answer.reason);
     connection.end();
-    return undefined;
+    return REFUSED;
   }
 
   /** Each rejection is reported only once, because a rejected caller retries every two seconds or so. */

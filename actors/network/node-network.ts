@@ -134,7 +134,8 @@ export class NodeNetwork {
    * handler. @throws AddressError.
    */
   async open(): Promise<void> {
-    await this.#listener.listen(this.#options.listen);
+    const { listen, addresses, name } = this.#options;
+    await this.#listener.listen(listen, addresses[name] ?? listen);
     this.#quietSinceMs = this.#world.clock.now();
     this.#guarded(() => this.#check());
   }

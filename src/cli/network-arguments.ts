@@ -18,7 +18,7 @@ export interface NetworkArguments {
 export function withTlsOptions(command: Command): Command {
   return command
     .option('--tls <folder>', 'folder that contains ca.pem, cert.pem and key.pem')
-    .option('--insecure', 'allow connections between machines without TLS');
+    .option('--insecure', 'allow any user and machine to connect without TLS');
 }
 
 export function withNetworkOptions(command: Command): Command {

@@ -2,6 +2,7 @@ import { programNameIn } from '../../actors/core/user-programs.ts';
 import { seededRandom } from '../../actors/core/world.ts';
 import { locate } from '../../actors/hosts/members/locate.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/hosts/members/member-host.ts';
+import { SecretMismatchError } from '../../actors/network/secret-proof.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
 import { OtherReleaseError } from '../../actors/network/wire.ts';
 import { freshSeed, realClock } from '../../actors/platform/real-time.ts';
@@ -69,6 +70,7 @@ export const connectRules = (options: NetworkOptions): Rules<ConnectClusterOptio
  * use.
  *
  * @throws NotReachedError if no node can be reached within `timeoutMs`.
+ * @throws SecretMismatchError if the cluster has no certificates, and belongs to another user.
  * @throws NoQuorumError if some nodes are reached within `timeoutMs`, but too few.
  * @throws BadOptionError if an option is invalid, or if the cluster runs another protocol.
  *
@@ -85,6 +87,7 @@ export function connectCluster(
  * for use.
  *
  * @throws NotReachedError if no node can be reached within `timeoutMs`.
+ * @throws SecretMismatchError if the cluster has no certificates, and belongs to another user.
  * @throws BadOptionError if an option is invalid, or if the cluster runs another protocol.
  */
 export function connectCluster(
@@ -95,6 +98,7 @@ export function connectCluster(
  * use.
  *
  * @throws NotReachedError if no node can be reached within `timeoutMs`.
+ * @throws SecretMismatchError if the cluster has no certificates, and belongs to another user.
  * @throws NoQuorumError if some nodes are reached within `timeoutMs`, but too few.
  * @throws BadOptionError if an option is invalid, or if the cluster runs another protocol.
  *
@@ -146,9 +150,11 @@ export async function connectAny(
   warnOfInsecurity(options);
   let lastWarning: Error | undefined;
   let otherRelease: OtherReleaseError | undefined;
+  let secretMismatch: SecretMismatchError | undefined;
   const warn = (error: Error) => {
     lastWarning = error;
     if (error instanceof OtherReleaseError) otherRelease = error;
+    if (error instanceof SecretMismatchError) secretMismatch = error;
     group.onWarning?.(asWarning(error));
   };
   const world = { clock: realClock, random: seededRandom(freshSeed()) };
@@ -174,6 +180,7 @@ export async function connectAny(
   const reasons = failures.length === 0 ? undefined : failures.join('; ');
   if (found === undefined && otherRelease !== undefined) throw otherRelease;
   if (found === undefined && isReached) throw noQuorumToConnect(timeoutMs, reasons);
+  if (found === undefined && secretMismatch !== undefined) throw secretMismatch;
   if (found === undefined) {
     const remedy = `check that one of these nodes is running and that its address is correct (waited ${timeoutMs} ms)`;
     const cause = lastWarning ?? (reasons === undefined ? undefined : new Error(reasons));

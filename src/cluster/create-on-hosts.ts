@@ -2,6 +2,7 @@ import { protocolOfProgram } from '../../actors/core/user-programs.ts';
 import { ProcessHost, type ProcessHostOptions } from '../../actors/hosts/processes/process-host.ts';
 import { type createCluster, createOnThreads, createWith } from './create-cluster.ts';
 import { transportOf } from './network/network-options.ts';
+import { freshSecret } from './network/secret.ts';
 import type { ProgramCluster } from './programs/program-cluster.ts';
 import { type StartProgramOptions, startProgramWith, storedNameOf } from './programs/start-program.ts';
 import { groupOptionsOf, type StartNodes, startOnThreads } from './start-on-threads.ts';
@@ -53,10 +54,12 @@ export function createProcessHost(
   { dataDir, testbed }: { readonly dataDir?: string | undefined; readonly testbed?: Testbed },
   loaded: readonly string[] = [],
 ): ProcessHost {
-  const transport = transportOf(testbed?.network ?? {}, []);
+  // Only this process connects to its nodes, so they need no home folder, and may run as another user.
+  const transport = transportOf(testbed?.network ?? {}, [], '', freshSecret);
   const { tlsFolder } = transport;
+  const secret = transport.kind === 'tcp' ? transport.secret : undefined;
   const modules = [options.program.module, ...loaded];
-  const launcher = new WatchdogLauncher({ testbed, dataDir, tlsFolder, modules });
+  const launcher = new WatchdogLauncher({ testbed, dataDir, tlsFolder, secret, modules });
   return new ProcessHost({ ...options, launcher, transport });
 }
 

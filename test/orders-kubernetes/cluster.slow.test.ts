@@ -43,6 +43,7 @@ describe('the orders example under node:cluster on PostgreSQL', () => {
         PAYMENTS_URL: `http://127.0.0.1:${(provider.address() as AddressInfo).port}`,
         PORT: address.split(':')[1],
         METRICS,
+        SYNOD_SECRET: process.env.SYNOD_SECRET,
         // The pods of the Deployment cannot write any file.
         TMPDIR: join(folder(), 'missing'),
       },

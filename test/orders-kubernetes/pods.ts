@@ -104,6 +104,7 @@ export class Pods implements AsyncDisposable {
       HOST: host,
       DATA: this.#volumeOf(ordinal),
       TLS: join(this.#folder, 'tls'),
+      SYNOD_SECRET: process.env.SYNOD_SECRET,
       DNS_RECORDS: join(this.#folder, 'dns'),
     };
     const resolver = moduleBeside('./resolve-from-folder', import.meta.url);

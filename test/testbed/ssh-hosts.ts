@@ -137,7 +137,7 @@ export class SshHosts implements AsyncDisposable {
     const options = [
       `HostKey=${join(this.#folder, 'server.key')}`,
       `Banner=${join(this.#folder, 'banner')}`,
-      `SetEnv=TMPDIR=${this.#temporaryOf(name)}`,
+      `SetEnv=TMPDIR=${this.#temporaryOf(name)} SYNOD_SECRET=${process.env.SYNOD_SECRET}`,
       'PidFile=none',
       'StrictModes=no',
     ];

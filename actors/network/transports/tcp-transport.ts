@@ -23,6 +23,8 @@ export interface TcpSettings {
   readonly credentials?: Credentials;
   /** The absolute path of the folder that `credentials` were read from. Renewed files replace them. */
   readonly tlsFolder?: string;
+  /** Authenticates peers if there are no credentials. With neither, anyone can connect. */
+  readonly secret?: string;
 }
 
 /** `#authenticate` rejects unauthorized peers instead of Node.js, so that it can send them the reason. */
@@ -42,6 +44,7 @@ export function listenAt(server: Server, address: string, endpoint = parseAddres
 
 /** Direct connections, with mutual TLS if there are certificates. Both sides report a TLS failure, once. */
 export class TcpTransport implements Transport {
+  readonly secret: string | undefined;
   readonly #clock: Clock;
   readonly #warnings: DistinctWarnings;
   readonly #certificates: CertificateStore | undefined;
@@ -55,7 +58,8 @@ export class TcpTransport implements Transport {
   readonly #deadlines = new Map<Socket, Cancel>();
   #isClosed = false;
 
-  constructor({ credentials, tlsFolder }: TcpSettings, clock: Clock, warn: (error: Error) => void) {
+  constructor({ credentials, tlsFolder, secret }: TcpSettings, clock: Clock, warn: (error: Error) => void) {
+    this.secret = secret;
     this.#clock = clock;
     this.#warnings = new DistinctWarnings(clock, (error) => {
       if (!this.#isClosed) warn(error);
@@ -65,12 +69,19 @@ export class TcpTransport implements Transport {
   }
 
   /** Connects to a node. The host name is resolved again on each call. */
-  dial(address: string, _from: string, ready: (isNode: boolean) => void): Duplex | undefined {
+  dial(
+    address: string,
+    _from: string,
+    ready: (isNode: boolean, reached?: string) => void,
+  ): Duplex | undefined {
     const endpoint = parseAddress(address);
     if (endpoint === undefined) return undefined;
     const peer = `the node at ${address}`;
     if (this.#certificates === undefined) {
-      const socket = connectPlain(endpoint, () => ready(true)).setNoDelay(true);
+      const socket: Socket = connectPlain(endpoint, () =>
+        ready(true, addressOf(socket.remoteAddress, socket.remotePort)),
+      );
+      socket.setNoDelay(true);
       watchForRejection(socket, (rejection) => this.#reportRejection(rejection, peer));
       return socket;
     }
@@ -125,7 +136,11 @@ export class TcpTransport implements Transport {
         this.#tlsServer(this.#certificates.current(), accept).emit('connection', socket);
         return;
       }
-      accept(socket, { name: nameOf(socket), mayBeNode: true });
+      accept(socket, {
+        name: nameOf(socket),
+        mayBeNode: true,
+        reached: addressOf(socket.localAddress, socket.localPort),
+      });
       socket.resume();
     });
   }
@@ -190,6 +205,10 @@ export class TcpTransport implements Transport {
     else if (code.startsWith('ERR_SSL_'))
       this.#warnings.report(new TlsMismatchError(`TLS with ${peer} failed (${code})`));
   }
+}
+
+function addressOf(ip: string | undefined, port: number | undefined): string {
+  return ip?.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`;
 }
 
 function nameOf({ remoteAddress, remotePort }: Socket): string {

@@ -9,6 +9,8 @@ export interface Caller {
   readonly name: string;
   /** Whether the caller is authorized to act as a node. */
   readonly mayBeNode: boolean;
+  /** The local IP address and port of the connection. Required if the transport has a secret. */
+  readonly reached?: string;
 }
 
 export interface TransportHandlers {
@@ -17,12 +19,15 @@ export interface TransportHandlers {
 
 /** Opens and accepts connections between the processes of a cluster. */
 export interface Transport {
+  /** The secret that both ends of each connection must prove, because the transport does not authenticate them. */
+  readonly secret?: string | undefined;
   /**
    * Starts connecting to the node at an address. Returns undefined if the address is invalid.
    * @param from the name of the connecting node or clients.
-   * @param ready called when connected, with whether the peer is authorized to act as a node.
+   * @param ready called when connected, with whether the peer is authorized to act as a node. A transport with a
+   * secret also passes the remote IP address and port.
    */
-  dial(address: string, from: string, ready: (isNode: boolean) => void): Duplex | undefined;
+  dial(address: string, from: string, ready: (isNode: boolean, reached?: string) => void): Duplex | undefined;
   /** Starts accepting connections. @throws AddressError. */
   listen(address: string, handlers: TransportHandlers): Promise<void>;
   /** Stops accepting connections. Existing connections are left for their owners to close. */

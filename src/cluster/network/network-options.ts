@@ -5,6 +5,7 @@ import { flag, type Rule, type Rules, required, text } from '../../../actors/sup
 import { BadOptionError } from '../../errors.ts';
 import { loadCertificates, tlsRule } from './certificates.ts';
 import type { NatsTransport } from './nats.ts';
+import { ownerSecret } from './secret.ts';
 
 /** Options for how the processes of a cluster reach and authenticate each other. */
 export interface NetworkOptions {
@@ -18,7 +19,8 @@ export interface NetworkOptions {
   /**
    * PEM certificates, which the same CA must have signed for all processes, or a folder with `ca.pem`,
    * `cert.pem` and `key.pem`. A folder is read again for each new connection, whereas PEM strings cannot be
-   * renewed. Without `tls`, only loopback addresses are allowed.
+   * renewed. Without `tls`, only loopback addresses are allowed, and only processes of the same user can connect. They
+   * share the secret in `~/.synod-secret`, or in the environment variable `SYNOD_SECRET`.
    *
    * `ca.pem` can hold several certificate authorities. The one that issued `cert.pem` must be within its
    * validity period, but the others may have expired. If `ca.pem` does not contain the issuer of `cert.pem`,
@@ -26,8 +28,8 @@ export interface NetworkOptions {
    */
   readonly tls?: Credentials | string;
   /**
-   * Allows nodes and clients on other machines to connect without certificates. Anyone who can reach a node's
-   * port can then read and change all data.
+   * Allows nodes and clients to connect from any machine, without certificates or a secret. Anyone who can reach a node's
+   * port can then read and change all data. Set it on all nodes and clients, or on none.
    */
   readonly insecure?: boolean;
 }
@@ -137,12 +139,14 @@ export const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
  * Builds the transport settings from the network options.
  * @param addresses The addresses of all known nodes.
  * @param prefix What precedes the name of an option in an error.
- * @throws BadOptionError if `tls` is misplaced, or is required but missing.
+ * @param secretOf Called only if the connections need a secret.
+ * @throws BadOptionError if `tls` is misplaced, or is required but missing; NoSecretError.
  */
 export function transportOf(
   { transport, tls, insecure = false }: NetworkOptions,
   addresses: readonly string[],
   prefix: '' | '--' = '',
+  secretOf: () => string = ownerSecret,
 ): TransportSettings {
   if (transport !== undefined) {
     if (tls !== undefined)
@@ -152,14 +156,15 @@ export function transportOf(
     return needsTls ? { tls: {}, ...transport } : transport;
   }
   if (tls !== undefined) return { kind: 'tcp', ...loadCertificates(tls, ['ca', 'cert', 'key']) };
+  if (insecure) return { kind: 'tcp' };
   const remote = firstRemote(addresses);
-  if (remote !== undefined && !insecure)
+  if (remote !== undefined)
     throw new BadOptionError(
       `${prefix}tls`,
       tls,
       `certificates, since ${remote} is not on this machine, or ${prefix ? '--insecure' : 'insecure: true'}`,
     );
-  return { kind: 'tcp' };
+  return { kind: 'tcp', secret: secretOf() };
 }
 
 function firstRemote(addresses: readonly string[]): string | undefined {

@@ -18,6 +18,8 @@ export interface WatchdogSetup {
   readonly nodeOptions: string | undefined;
   /** Each machine reads its own certificates, so that no private key travels. */
   readonly tlsFolder: string | undefined;
+  /** Authenticates the nodes and the master of one run, unless that has certificates or is insecure. */
+  readonly secret: string | undefined;
   /** A data folder that the master owns. Without it, the watchdog creates a temporary one in `disk`. */
   readonly dataDir: string | undefined;
   readonly disk: string | undefined;

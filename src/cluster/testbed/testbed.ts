@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { flag, type Rule, type Rules, text } from '../../../actors/support/options.ts';
 import { BadOptionError } from '../../errors.ts';
 import { type NetworkOptions, transportOf, warnOfInsecurity } from '../network/network-options.ts';
+import { freshSecret } from '../network/secret.ts';
 
 /** Options that run the nodes on other machines. See docs/protocols/testbed.md. */
 export interface TestbedOptions {
@@ -85,6 +86,7 @@ export function testbedOf(options: TestbedOptions, prefix: '' | '--' = ''): Test
     network,
     hosts.map((host) => addressOn(host.name, host.firstPort)),
     prefix,
+    freshSecret,
   );
   warnOfInsecurity(network);
   return { hosts, via: words, network };

@@ -24,7 +24,7 @@ const CONCURRENT_LOGINS_MAX = 8;
 /** A dropped login is repeated after pauses that double up to `pauseMsMax`, until `totalMs` have passed. */
 const RETRY = { pauseMsMin: 250, pauseMsMax: 4000, totalMs: 20_000 };
 
-export interface WatchdogLauncherOptions extends Pick<WatchdogSetup, 'dataDir' | 'tlsFolder'> {
+export interface WatchdogLauncherOptions extends Pick<WatchdogSetup, 'dataDir' | 'tlsFolder' | 'secret'> {
   /** Undefined to run all nodes on this machine. */
   readonly testbed: Testbed | undefined;
   /** The URLs of the nodes' program, and of the modules that it loads. */
@@ -59,12 +59,13 @@ export class WatchdogLauncher implements Launcher {
   }
 
   async open(): Promise<void> {
-    const { testbed, modules, dataDir, tlsFolder } = this.#options;
+    const { testbed, modules, dataDir, tlsFolder, secret } = this.#options;
     const setup: WatchdogSetup = {
       files: testbed === undefined ? {} : digestsOf(modules),
       execArgv: inheritedOptions(),
       nodeOptions: process.env.NODE_OPTIONS,
       tlsFolder,
+      secret,
       dataDir,
       disk: testbed?.disk,
     };

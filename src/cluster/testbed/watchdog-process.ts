@@ -110,9 +110,10 @@ export class WatchdogProcess {
   }
 
   async #setUp(setup: WatchdogSetup): Promise<void> {
-    const { files, tlsFolder, dataDir, disk } = setup;
+    const { files, tlsFolder, secret, dataDir, disk } = setup;
     assertSameFiles(files);
-    const transport = transportOf(tlsFolder === undefined ? {} : { tls: tlsFolder }, []);
+    const network = tlsFolder === undefined ? { insecure: secret === undefined } : { tls: tlsFolder };
+    const transport = transportOf(network, [], '', () => secret!);
     if (disk !== undefined) makeFolder(disk);
     if (dataDir === undefined) this.#folder = await temporaryFolder(disk);
     this.#settings = { ...setup, transport, dataDir: dataDir ?? this.#folder!.path };

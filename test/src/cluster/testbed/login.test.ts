@@ -21,6 +21,7 @@ describe('the login to a host of a testbed', () => {
       modules: ['node:fs'],
       dataDir: undefined,
       tlsFolder: undefined,
+      secret: undefined,
     });
     await launcher.open();
   }
