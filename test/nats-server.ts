@@ -52,6 +52,12 @@ export class NatsServer implements AsyncDisposable {
     });
   }
 
+  /** Replaces the configuration of the running server. */
+  reload(config: string): void {
+    writeFileSync(join(this.#folder, 'nats.conf'), `listen: "${this.address}"\n${config}\n`);
+    this.#process!.kill('SIGHUP');
+  }
+
   /** Suspends the process, so that it stops reading while its connections stay open. */
   stall(): void {
     this.#process!.kill('SIGSTOP');

@@ -242,15 +242,24 @@ export class NatsTransport implements Transport {
     return undefined;
   }
 
-  /** Reports operations that the account's permissions do not allow. */
+  /** Reports the errors that the server sends on an open connection. */
   async #reportErrors(connection: NatsConnection): Promise<void> {
     for await (const { type, error } of connection.status()) {
-      const message = error?.message.replace(ID, '*');
-      if (type !== 'error' || message === undefined) continue;
-      this.#report(
-        new NotReachedError('a NATS subject', "allow it in this user's permissions", new Error(message)),
-      );
+      if (type === 'error' && error !== undefined) this.#report(this.#serverErrorOf(error));
     }
+  }
+
+  #serverErrorOf(error: Error): Error {
+    const cause = new Error(error.message.replace(ID, '*'));
+    if (error.name === 'PermissionViolationError')
+      return new NotReachedError('a NATS subject', "allow it in this user's permissions", cause);
+    if (/maximum subscriptions/i.test(error.message))
+      return new NotReachedError(
+        'a NATS subject',
+        'raise max_subscriptions for the NATS server or the account',
+        cause,
+      );
+    return this.#notReached(error);
   }
 
   #lost(reason: Error | undefined): void {
@@ -265,7 +274,10 @@ export class NatsTransport implements Transport {
   }
 
   #notReached(reason: Error): Error {
-    return new NotReachedError(`the NATS server at ${this.#settings.servers.join(', ')}`, undefined, reason);
+    // The library has one class for wrong credentials and for a login that was too slow.
+    const isRefused = REFUSALS.has(reason.name) && !/timeout/i.test(reason.message);
+    const remedy = isRefused ? 'give this process credentials that the server accepts' : undefined;
+    return new NotReachedError(`the NATS server at ${this.#settings.servers.join(', ')}`, remedy, reason);
   }
 
   #report(error: Error): void {

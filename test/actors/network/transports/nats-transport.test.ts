@@ -11,6 +11,7 @@ import { realClock } from '../../../../actors/platform/real-time.ts';
 import { ROOT } from '../../../files.ts';
 import { natsAccount } from '../../../nats-account.ts';
 import { NatsServer, needsNatsServer } from '../../../nats-server.ts';
+import { needs } from '../../../requirements.ts';
 import { until } from '../../../until.ts';
 import { type StationOptions, stationNetwork } from '../station.ts';
 
@@ -147,6 +148,24 @@ describe('NodeNetwork over NATS', function () {
     const client = await station('1', {}, { user: 'client', password: 'c' });
     await until(() => client.warnings.some((warning) => warning.includes('"synod.test.0.node.*"')));
     expect(one.network.reaches('1') || client.network.reaches('0')).to.equal(false);
+  });
+
+  it('blames the credentials, and not the permissions, when the password changes', async function () {
+    needs(this, 'SIGHUP', process.platform !== 'win32');
+    const configOf = (password: string) =>
+      `authorization: { users: [{ user: node, password: ${password} }] }`;
+    server = await NatsServer.start(configOf('old'));
+    const { warnings } = await station('0', {}, { user: 'node', password: 'old' });
+    server.reload(configOf('new'));
+    await until(() => warnings.some((warning) => warning.includes('credentials that the server accepts')));
+    expect(warnings.join()).not.to.include('permissions');
+  });
+
+  it('names the limit, and not the permissions, when the server allows too few subscriptions', async () => {
+    server = await NatsServer.start('max_subscriptions: 2');
+    const { warnings } = await station('0');
+    await until(() => warnings.length > 0);
+    expect(warnings[0]).to.include('raise max_subscriptions').and.not.include('permissions');
   });
 
   it('accepts users with a credentials file and rejects others', async () => {
