@@ -13,6 +13,7 @@ const THREAD_ADDRESS_BYTES = 768 * MIB;
  */
 const LOADING_FILES = 40;
 const THREAD_FILES = 20;
+const OUT_OF_FILES: readonly unknown[] = ['EMFILE', 'ENFILE'];
 
 /** The address space limit (`ulimit -v`) at startup, or undefined if there is none. */
 const LIMIT_BYTES = numberIn('/proc/self/limits', /^Max address space +(\d+)/m);
@@ -29,7 +30,9 @@ export function ensureRoomForThreads(count: number): void {
   try {
     while (files.length < LOADING_FILES + count * THREAD_FILES) files.push(openSync(devNull, 'r'));
   } catch (cause) {
-    throw new ProcessLimitError(what, cause);
+    // Any other error, such as a denial by the permission model, says nothing about the limits.
+    if (OUT_OF_FILES.includes((cause as NodeJS.ErrnoException).code))
+      throw new ProcessLimitError(what, cause);
   } finally {
     for (const file of files) closeSync(file);
   }

@@ -4,10 +4,12 @@ import {
   CorruptRecordError,
   DiskFullError,
   FROM_A_COPY,
+  isAccessDenied,
   REPAIR,
   RecordTooLargeError,
   RoleFailedError,
   RoleUnsupportedError,
+  StartFailedError,
   SynodError,
 } from '../support/errors.ts';
 import { isError } from '../support/realms.ts';
@@ -122,6 +124,36 @@ export class UnsupportedRuntimeError extends SynodError {
       `Synod cannot run on ${runtime}: ${reason}. Run this program with Node.js or Bun`,
     );
   }
+}
+
+/** The permission model of Node.js forbids something that Synod needs. */
+export class PermissionModelError extends SynodError {
+  constructor(what: string, remedy: string, cause?: unknown) {
+    super(
+      'SYNOD_PERMISSION_MODEL',
+      `the permission model of Node.js (--permission) prevents ${what}. ${remedy}`,
+      { cause },
+    );
+  }
+}
+
+/** The remedy if Synod must write files durably, which no flag of the permission model allows. */
+export const WITHOUT_FSYNC =
+  'It disables fsync, and no flag enables that. Run without --permission, or keep the data in memory or in PostgreSQL';
+
+/** Returns the error to report if the permission model has caused `cause`. */
+export function permissionErrorOf(what: string, cause: unknown): PermissionModelError | undefined {
+  if (!isAccessDenied(cause)) return undefined;
+  const { permission, resource } = cause as { readonly permission?: string; readonly resource?: string };
+  if (permission === '' && /sync/.test(cause.message))
+    return new PermissionModelError(what, WITHOUT_FSYNC, cause);
+  // The message of Node.js names the missing flag.
+  return new PermissionModelError(resource ? `${what}, which needs ${resource}` : what, cause.message, cause);
+}
+
+/** Returns the error to report if a thread of a node exits while it is loading. */
+export function startErrorOf(node: string, cause: unknown): SynodError {
+  return permissionErrorOf(`starting node ${node}`, cause) ?? new StartFailedError(node, cause);
 }
 
 /** The cluster metadata in a data folder is corrupt or missing. */

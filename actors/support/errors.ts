@@ -340,6 +340,11 @@ export function isOutOfMemory(cause: unknown): boolean {
   return isError(cause) && 'code' in cause && cause.code === 'ERR_WORKER_OUT_OF_MEMORY';
 }
 
+/** Returns whether the permission model of Node.js has caused an error. */
+export function isAccessDenied(cause: unknown): cause is Error {
+  return isError(cause) && 'code' in cause && cause.code === 'ERR_ACCESS_DENIED';
+}
+
 /** A warning: messages queue up on the link between two nodes, so the receiver falls behind. */
 export class CongestedLinkError extends SynodError {
   constructor(node: string, peer: string, roundTripMs: number) {

@@ -6,6 +6,7 @@ import { SecretMismatchError } from '../../actors/network/secret-proof.ts';
 import { openTransport } from '../../actors/network/transports/open-transport.ts';
 import { OtherReleaseError } from '../../actors/network/wire.ts';
 import { freshSeed, realClock } from '../../actors/platform/real-time.ts';
+import { PermissionModelError } from '../../actors/platform/thread-errors.ts';
 import { asWarning, NotReachedError } from '../../actors/support/errors.ts';
 import {
   checkOption,
@@ -181,6 +182,8 @@ export async function connectAny(
   if (found === undefined && otherRelease !== undefined) throw otherRelease;
   if (found === undefined && isReached) throw noQuorumToConnect(timeoutMs, reasons);
   if (found === undefined && secretMismatch !== undefined) throw secretMismatch;
+  if (found === undefined && reasons?.includes('ERR_ACCESS_DENIED'))
+    throw new PermissionModelError(`connecting to cluster '${cluster}'`, 'Add --allow-net');
   if (found === undefined) {
     const remedy = `check that one of these nodes is running and that its address is correct (waited ${timeoutMs} ms)`;
     const cause = lastWarning ?? (reasons === undefined ? undefined : new Error(reasons));

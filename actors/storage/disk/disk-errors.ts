@@ -5,6 +5,7 @@ import {
   DiskFailedError,
   FolderNotWritableError,
   ProcessLimitError,
+  permissionErrorOf,
   StorageFailedError,
 } from '../../platform/thread-errors.ts';
 import { CorruptJournalError, CorruptRecordError, DiskFullError, SynodError } from '../../support/errors.ts';
@@ -67,6 +68,8 @@ const FUSE_BLOCK_BYTES = 4096;
  */
 export function diskErrorOf(path: string, cause: unknown, bytes = 0): Error {
   if (cause instanceof SynodError) return cause;
+  const denied = permissionErrorOf(`using ${path}`, cause);
+  if (denied !== undefined) return denied;
   // The numeric code of a DOMException is not that of a system error.
   const code = isError(cause) && 'code' in cause && !(cause instanceof DOMException) ? cause.code : undefined;
   const systemNames = process.platform === 'win32' ? WINDOWS_NAMES : POSIX_NAMES;

@@ -9,6 +9,8 @@ import { ensureSupportedRuntime } from '../../platform/runtime.ts';
 import {
   CorruptFolderError,
   FolderInUseError,
+  PermissionModelError,
+  WITHOUT_FSYNC,
   WrongFolderError,
   WrongNodeFolderError,
 } from '../../platform/thread-errors.ts';
@@ -212,6 +214,9 @@ const OPENED_TWICE =
 
 async function claim(directory: string): Promise<{ path: string; claimed: FolderClaim }> {
   ensureSupportedRuntime();
+  // Node.js would name one missing flag after the other, although no flag is enough.
+  if (process.permission !== undefined)
+    throw new PermissionModelError(`using the data folder ${directory}`, WITHOUT_FSYNC);
   let path = directory;
   let claimed: ReturnType<typeof claimFolder>;
   try {

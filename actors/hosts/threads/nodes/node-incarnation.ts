@@ -6,7 +6,7 @@ import type { NodeQuery, NodeResponses } from '../../../core/inspection/views.ts
 import type { Cancel } from '../../../core/world.ts';
 import type { ClusterView } from '../../../network/identity/member-record.ts';
 import { realClock } from '../../../platform/real-time.ts';
-import { packError, unpackError } from '../../../platform/thread-errors.ts';
+import { packError, startErrorOf, unpackError } from '../../../platform/thread-errors.ts';
 import { deferred } from '../../../platform/worker-threads.ts';
 import type { Memory } from '../../../storage/memory.ts';
 import { isOutOfMemory, isSynodError, NodeDiedError, StartFailedError } from '../../../support/errors.ts';
@@ -239,7 +239,7 @@ export class NodeIncarnation {
     // An error loses its class when it crosses threads, so rebuild it.
     if (isSynodError(cause)) return unpackError(packError(cause));
     if (this.#hasLoaded || isOutOfMemory(cause)) return new NodeDiedError(this.name, cause);
-    return new StartFailedError(this.name, cause);
+    return startErrorOf(this.name, cause);
   }
 
   #limitLoading(): void {

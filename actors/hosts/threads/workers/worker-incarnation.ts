@@ -6,7 +6,7 @@ import { isBinary } from '../../../encoding/plain-data.ts';
 import type { LastingThread } from '../../../platform/lasting-thread.ts';
 import { ensureRoomForThreads } from '../../../platform/process-limits.ts';
 import { usageOf } from '../../../platform/real-time.ts';
-import { packError, unpackError } from '../../../platform/thread-errors.ts';
+import { packError, startErrorOf, unpackError } from '../../../platform/thread-errors.ts';
 import { type Deferred, deferred } from '../../../platform/worker-threads.ts';
 import { isOutOfMemory, isSynodError, StartFailedError } from '../../../support/errors.ts';
 import { limitLoading } from '../nodes/loading-limit.ts';
@@ -159,7 +159,7 @@ export class WorkerIncarnation {
       const { owner, step } = this.#marker;
       this.#end({ reason: isOutOfMemory(cause) ? 'outOfMemory' : 'exited', owner, step });
     } else if (isSynodError(cause)) this.#loaded.reject(unpackError(packError(cause)));
-    else this.#loaded.reject(new StartFailedError(this.#home.node, cause));
+    else this.#loaded.reject(startErrorOf(this.#home.node, cause));
   }
 
   #receiveRemaining(): void {
