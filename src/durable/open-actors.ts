@@ -17,7 +17,7 @@ import type { DeadLetterReason } from './messages/dead-letters.ts';
 import type { ActorFilter, ActorOperations, AttributeFilter } from './operating/types.ts';
 import type { MachineApplication } from './programs/from-machine.ts';
 import type { QueueOperations } from './queues/queue-reference.ts';
-import type { Job } from './queues/types.ts';
+import type { EnqueueOptions, Job } from './queues/types.ts';
 import type { ActorReference } from './references/actor-reference.ts';
 
 /**
@@ -28,11 +28,14 @@ export interface MachineActors<Machine extends AnyStateMachine, Values = Attribu
     QueueOperations {
   /**
    * Starts an actor, and resolves with a reference to it once a majority of the nodes has stored the start.
-   * It is safe to retry: if the id already exists, the call returns that actor and ignores `input`.
+   * It is safe to retry: if the id already exists, the call returns that actor. A function must have the same input.
    */
   start(options: StartOptions<Machine>): Promise<ActorReference<Machine>>;
   /** Starts an actor for each job, like `enqueue` of an actor system. */
-  enqueue(jobs: readonly Job<Machine>[], options?: WaitOptions): Promise<ActorReference<Machine>[]>;
+  enqueue(
+    jobs: readonly Job<Machine>[],
+    options?: Omit<EnqueueOptions, 'transaction'>,
+  ): Promise<ActorReference<Machine>[]>;
   /** Returns a reference to an actor without checking that the actor exists. */
   get(id: string): ActorReference<Machine>;
   /** Yields the ids of the actors that match a filter, in no particular order. */

@@ -9,6 +9,7 @@ import { flushEqualWarnings } from '../../support/equal-warnings.ts';
 import { activeTrace } from '../../support/tracing/open-telemetry.ts';
 import { type CodecSource, hasReferences } from '../data/codec/data-codec.ts';
 import { randomCodecIn } from '../data/event-digest.ts';
+import { inputDigestOf } from '../data/input-digest.ts';
 import { keyedOperation } from '../data/key-record.ts';
 import type { SavedMachine } from '../data/saved-machine.ts';
 import { fromStored } from '../data/stored-snapshot.ts';
@@ -17,6 +18,7 @@ import { BadSchemasError, type SchemaTable } from '../executor/module/schemas.ts
 import { parse } from '../executor/module/validation.ts';
 import type { Outgoing } from '../logic/remote-actor.ts';
 import { checkNotStopEvent, withOrigin } from '../logic/responses.ts';
+import { functionOf } from '../logic/steps/definition.ts';
 import { describeThrown } from '../logic/thrown.ts';
 import { type ActorKey, type ChildPath, keyOf } from '../messages/addresses.ts';
 import { type Reply, SYSTEM_NAME } from '../messages/client-messages.ts';
@@ -24,6 +26,7 @@ import { type DeadLetterReason, isDeadLetter, type Notice } from '../messages/de
 import type { EventCursor } from '../messages/emitted-events.ts';
 import type { EventOperation } from '../messages/operations/event.ts';
 import type { KeyedOperation, Milestone } from '../messages/operations/keyed.ts';
+import type { StartOperation } from '../messages/operations/start.ts';
 import { isForMachine, type Operation, withTrace } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { SCHEDULE_MACHINE } from '../messages/schedules.ts';
@@ -158,6 +161,20 @@ export class ActorClient implements Outgoing {
   pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
     const schemas = this.schemas.get(key[0]);
     return this.#packUnparsed(key, what, schemas ? parse(schemas, key, what, value) : value);
+  }
+
+  /**
+   * Returns the operation that starts an actor.
+   * @throws Error for the same reasons as {@link pack}.
+   */
+  startOf(key: ActorKey, input: unknown, keepExisting: boolean | undefined): StartOperation {
+    const [machine, id] = key;
+    const data = this.pack(key, 'input', input);
+    if (functionOf(this.#machines[machine]) === undefined) return { kind: 'start', machine, id, data };
+    // A schema may add a different default each time, such as the current time.
+    const given = this.schemas.get(machine)?.input === undefined ? data : this.data.tryPack(input);
+    const inputDigest = given === undefined ? inputDigestOf(data) : this.data.digestOfInput(input, given);
+    return { kind: 'start', machine, id, data, inputDigest, ...(keepExisting && { keepsExisting: true }) };
   }
 
   #packUnparsed(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {

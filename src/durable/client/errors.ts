@@ -7,6 +7,7 @@ export {
   ActorFailedError,
   CancelledError,
   CannotRetryError,
+  IdempotencyConflictError,
   NoSuchActorError,
 } from '../logic/actor-errors.ts';
 
@@ -30,19 +31,6 @@ export class EventsGoneError extends SynodError {
       'SYNOD_EVENTS_GONE',
       `${actor} does not have the events after offset ${after}: newer events have displaced them, or the offset is from ` +
         'before a deletion or a restore. Read the snapshot and call events() without `after`, or raise emitted.eventsMax',
-    );
-  }
-}
-
-/** The call was rejected because its idempotency key belongs to a different call. It had no effect. */
-export class IdempotencyConflictError extends SynodError {
-  /** @param isSameEvent Whether the calls differ only in that the first was not a request. */
-  constructor(actor: string, isSameEvent: boolean) {
-    super(
-      'SYNOD_IDEMPOTENCY_CONFLICT',
-      isSameEvent
-        ? `${actor} has accepted the event with this idempotency key from \`send\`, so there is no reply: use \`request\` for every call with the key`
-        : `${actor} has accepted a different event with this idempotency key: repeat that event unchanged. Use a new key only if both events should take effect`,
     );
   }
 }

@@ -65,8 +65,9 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
         "an id that, together with the name of its machine, fits into a journal's key,",
       );
     case 'conflict':
+      return new IdempotencyConflictError(actor, operation.kind === 'start' ? 'input' : 'event');
     case 'notRequested':
-      return new IdempotencyConflictError(actor, rejection === 'notRequested');
+      return new IdempotencyConflictError(actor, 'request');
     case 'unknownKind':
       return new SynodError(
         'SYNOD_UNSUPPORTED',

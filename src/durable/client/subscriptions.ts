@@ -14,6 +14,9 @@ const UNACKNOWLEDGED = { countMax: 256, bytesMax: 1024 * 1024 };
 export interface ActorObserver {
   /** Allows the shard to omit the macrosteps after which the actor is still active, and to end the subscription once it is done. */
   readonly skipsActive?: boolean | undefined;
+  /** Makes the shard call {@link conflict} if the actor was started with another input. */
+  readonly inputDigest?: string | undefined;
+  conflict?(): void;
   /** An observer with this method must unsubscribe when the actor fails, because it may miss the base of a patch. */
   snapshot?(packed: Uint8Array): void;
   emitted?(packed: Uint8Array): void;
@@ -263,7 +266,7 @@ export class Subscriptions {
 function subscribeOperation(
   [machine, id]: ActorKey,
   subscription: number,
-  { skipsActive }: ActorObserver,
+  { skipsActive, inputDigest }: ActorObserver,
 ): Operation {
   return {
     kind: 'subscribe',
@@ -271,6 +274,7 @@ function subscribeOperation(
     id,
     subscription,
     skipsActive: skipsActive === true,
+    ...(inputDigest !== undefined && { inputDigest }),
   };
 }
 

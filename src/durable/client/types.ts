@@ -26,6 +26,11 @@ export type StartOptions<Machine extends AnyStateMachine> = {
    * The actor's id: 1 to 512 bytes in UTF-8. If the id already exists, `start` returns the existing actor.
    */
   readonly id: string;
+  /**
+   * Accepts an existing function or job even if it was started with a different input, and drops this input. By
+   * default, that is a conflict. An existing statechart is always accepted.
+   */
+  readonly keepExisting?: boolean | undefined;
   /** How long to wait before rejecting with `TimeoutError`. Defaults to 10,000 ms, and may be `Infinity`. */
   readonly timeoutMs?: number;
   /** Rejects the call with `GivenUpError` when aborted. The actor may still be started. */
@@ -40,11 +45,11 @@ export type StartOptions<Machine extends AnyStateMachine> = {
   readonly transaction?: ApplicationTransaction;
 } & (undefined extends InputFrom<Machine>
   ? {
-      /** The input of the machine. Ignored if the actor already exists. */
+      /** The input of the machine. An existing actor keeps its own. */
       readonly input?: InputFrom<Machine>;
     }
   : {
-      /** The input of the machine. Ignored if the actor already exists. */
+      /** The input of the machine. An existing actor keeps its own. */
       readonly input: InputFrom<Machine>;
     });
 

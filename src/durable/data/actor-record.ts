@@ -66,6 +66,8 @@ export interface ActorRecord {
   ignoresCancel?: boolean;
   /** An actor that has waited for this one, was notified of its present failure, and has then stopped waiting. */
   handledBy?: ActorKey | undefined;
+  /** See `StartOperation.inputDigest`. Older records lack it. */
+  inputDigest?: string | undefined;
 
   // The remaining fields are stored as separate records.
 
@@ -134,6 +136,7 @@ type PackedRecord = [
   ignoresCancel?: boolean,
   keyGeneration?: number,
   handledBy?: ActorKey,
+  inputDigest?: string,
 ];
 
 const ERROR = 4;
@@ -147,6 +150,7 @@ const HAS_PARKED_CANCEL = 20;
 const IGNORES_CANCEL = 21;
 const KEY_GENERATION = 22;
 const HANDLED_BY = 23;
+const INPUT_DIGEST = 24;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -177,6 +181,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   if (record.ignoresCancel) fields[IGNORES_CANCEL] = true;
   if (record.keyGeneration) fields[KEY_GENERATION] = record.keyGeneration;
   if (record.handledBy !== undefined) fields[HANDLED_BY] = record.handledBy;
+  if (record.inputDigest !== undefined) fields[INPUT_DIGEST] = record.inputDigest;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -212,6 +217,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     ignoresCancel,
     keyGeneration,
     handledBy,
+    inputDigest,
   ] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
@@ -239,6 +245,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (ignoresCancel) record.ignoresCancel = true;
   if (keyGeneration) record.keyGeneration = keyGeneration;
   if (handledBy) record.handledBy = handledBy;
+  if (inputDigest) record.inputDigest = inputDigest;
   if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());

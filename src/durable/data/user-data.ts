@@ -10,6 +10,7 @@ import type { ActorKey } from '../messages/addresses.ts';
 import { isInvocationPath } from '../messages/addresses.ts';
 import type { EndOperation, EventOperation } from '../messages/operations/event.ts';
 import type { InputOperation } from '../messages/operations/input.ts';
+import type { StartOperation } from '../messages/operations/start.ts';
 import { isEnd } from '../messages/operations.ts';
 import type { CallerSettings } from '../settings.ts';
 import {
@@ -21,6 +22,7 @@ import {
   PackError,
 } from './codec/data-codec.ts';
 import { salvage } from './codec/salvage.ts';
+import { stableInputDigestOf } from './input-digest.ts';
 import type { PatchWriter } from './patches/patch-writer.ts';
 
 /**
@@ -105,6 +107,11 @@ export class UserData {
     return bytes;
   }
 
+  /** Returns the digest of an input that {@link pack} has turned into `bytes`. */
+  digestOfInput(input: unknown, bytes: Uint8Array): string {
+    return stableInputDigestOf(input, bytes, this.#options.codecs);
+  }
+
   /** Packs a value without reporting losses. Returns undefined if it cannot be packed. */
   tryPack(value: unknown, bytesMax = DATA_BYTES_MAX): Uint8Array | undefined {
     try {
@@ -173,8 +180,12 @@ export class UserData {
   }
 
   /** Returns the event that an operation delivers. Throws in the same cases as {@link unpack}. */
-  eventOf(operation: EventOperation | EndOperation | InputOperation, isLenient = false): EventObject {
+  eventOf(
+    operation: EventOperation | EndOperation | InputOperation | StartOperation,
+    isLenient = false,
+  ): EventObject {
     const data = this.unpack(operation.data, isLenient);
+    if (operation.kind === 'start') return { type: 'synod.start', input: data } as EventObject;
     if (!isEnd(operation)) return data as EventObject;
     if (isInvocationPath(operation.path)) return responseOf(operation, data);
     return withOutgoing(this.#options.outgoing, () => endEventOf(operation, data));

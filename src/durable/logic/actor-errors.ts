@@ -11,6 +11,26 @@ export function describeActor([machine, id]: ActorKey): string {
   return `${machine === SCHEDULE_MACHINE ? 'the schedule' : machine} '${inert(id)}'`;
 }
 
+const CONFLICTS = {
+  event:
+    'has accepted a different event with this idempotency key: repeat that event unchanged. Use a new key only if both events should take effect',
+  request:
+    'has accepted the event with this idempotency key from `send`, so there is no reply: use `request` for every call with the key',
+  input:
+    'was started with a different input, so this input does not run. Give other work another id, or delete the actor first. ' +
+    'If the existing actor should stand in for it, as when the input has a timestamp, pass `keepExisting: true`',
+  batch:
+    'occurs twice among the jobs, with different inputs, so no job was started. Give each job its own id, or pass `keepExisting: true` to run only the first',
+} as const;
+
+/** The call was rejected because its idempotency key, or the id of its function, belongs to a different call. It had no effect. */
+export class IdempotencyConflictError extends SynodError {
+  /** @param difference How the calls differ. `request`: only in that the first was not a request. */
+  constructor(actor: string, difference: keyof typeof CONFLICTS) {
+    super('SYNOD_IDEMPOTENCY_CONFLICT', `${actor} ${CONFLICTS[difference]}`);
+  }
+}
+
 /** The actor does not exist: it was never started, or it was stopped. */
 export class NoSuchActorError extends SynodError {
   constructor(actor: string, remedy = 'start it with `system.start`') {

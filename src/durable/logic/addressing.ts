@@ -5,6 +5,7 @@ import {
   anything,
   checkOption,
   checkOptions,
+  flag,
   optionsOf,
   type Rule,
   required,
@@ -23,13 +24,18 @@ type InputOf<Target> = [Target] extends [AnyActorLogic] ? InputFrom<Target> : un
 export type StartActorOptions<Target = unknown> = {
   /** The actor's id: 1 to 512 bytes in UTF-8. */
   readonly id: string;
+  /**
+   * Accepts an existing function or job even if it was started with a different input, and drops this input. By
+   * default, that is a conflict. An existing statechart is always accepted.
+   */
+  readonly keepExisting?: boolean | undefined;
 } & (undefined extends InputOf<Target>
   ? {
-      /** The input of the machine. Ignored if the actor already exists. */
+      /** The input of the machine. An existing actor keeps its own. */
       readonly input?: InputOf<Target>;
     }
   : {
-      /** The input of the machine. Ignored if the actor already exists. */
+      /** The input of the machine. An existing actor keeps its own. */
       readonly input: InputOf<Target>;
     });
 
@@ -47,7 +53,9 @@ const SELF = required({
   accepts: (value) => typeof value === 'object' && value !== null && isActor(value),
 });
 const MACHINE_NAME = required(text);
-const START_OPTIONS = required(optionsOf<StartActorOptions>({ id: ACTOR_ID, input: anything }));
+const START_OPTIONS = required(
+  optionsOf<StartActorOptions>({ id: ACTOR_ID, input: anything, keepExisting: flag }),
+);
 
 /**
  * Returns a reference to an actor of the system, without checking that the actor exists.
@@ -89,7 +97,8 @@ export function actorOf<Target = unknown>(
 
 /**
  * Starts an independent actor unless the id already exists, and returns a reference to it. Events that the
- * caller sends afterwards arrive after the start.
+ * caller sends afterwards arrive after the start. If the id belongs to a function with a different input, the start
+ * becomes a dead letter.
  *
  * In an action or in `assign`, the start is stored together with the transition. It therefore happens exactly once,
  * and not at all if the transition fails the actor. A promise or a callback may run again after a crash, and finds that
@@ -116,7 +125,8 @@ export function startActor<Target = unknown>(
   checkOption(SELF, self, 'self');
   const reference = actorOf(self, machine, options.id);
   const by = gates.get(self.system)?.addressOf(self);
-  if (by !== undefined) sendCommand(reference, { type: 'synod.start', by, input: options.input });
+  const { input, keepExisting } = options;
+  if (by !== undefined) sendCommand(reference, { type: 'synod.start', by, input, keepExisting });
   return reference as RemoteActor<Target>;
 }
 

@@ -10,8 +10,15 @@ export type Command = { readonly by: RemoteActor } /** See `Watcher` for `isCall
       readonly type: 'synod.watch' | 'synod.unwatch';
       readonly isCall?: boolean | undefined;
       readonly isProtected?: true | undefined;
+      /** Set for a `call` that must not receive the result of another input. */
+      readonly expected?: { readonly input: unknown } | undefined;
     }
-  | { readonly type: 'synod.start'; readonly input: unknown; readonly isCall?: true }
+  | {
+      readonly type: 'synod.start';
+      readonly input: unknown;
+      readonly isCall?: true;
+      readonly keepExisting?: boolean | undefined;
+    }
   | { readonly type: 'synod.cancelCallee' }
   | { readonly type: 'synod.probe'; readonly dueAt: number }
   | { readonly type: 'synod.request'; readonly event: EventObject }

@@ -7,6 +7,7 @@ import {
   ActorEndedError,
   ActorFailedError,
   CancelledError,
+  IdempotencyConflictError,
   NoSuchActorError,
   UnhandledRequestError,
 } from './actor-errors.ts';
@@ -44,6 +45,8 @@ export interface Callee {
   readonly machine: string;
   readonly id: string;
   readonly input: unknown;
+  /** Set if an actor with another input may stand in for the callee, or if no other actor can have the id. */
+  readonly keepExisting?: boolean | undefined;
   /** Set if an earlier run of the call has started the target. */
   readonly isStarted?: true;
   readonly isProtected?: true;
@@ -207,13 +210,14 @@ function begin(self: AnyActorRef, state: State, input: Input | Callee): State {
   const by = gate.uniqueAddressOf(self);
   const target = gate.referenceTo(machine, id);
   const isCall = 'to' in input ? undefined : true;
-  const { isStarted, isProtected } = input as Callee;
-  if (isCall && !isStarted)
-    sendCommand(target, { type: 'synod.start', by, input: (input as Callee).input, isCall });
+  const { input: given, isStarted, isProtected, keepExisting } = input as Callee;
+  const starts = isCall && !isStarted;
+  if (starts) sendCommand(target, { type: 'synod.start', by, input: given, isCall, keepExisting });
+  const expected = starts && !keepExisting ? { input: given } : undefined;
   sendCommand(
     target,
     event === undefined
-      ? { type: 'synod.watch', by, isCall, isProtected }
+      ? { type: 'synod.watch', by, isCall, isProtected, expected }
       : { type: 'synod.request', by, event },
   );
   return {
@@ -297,6 +301,8 @@ function errorOf({ kind, value }: Response, target: ActorKey): unknown {
       return new ActorFailedError(actor, value);
     case 'cancelled':
       return new CancelledError(actor);
+    case 'conflict':
+      return new IdempotencyConflictError(actor, 'input');
     case 'unhandled':
       return new UnhandledRequestError(actor);
     default:

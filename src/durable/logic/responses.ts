@@ -22,7 +22,7 @@ export const WAITING_AT = 'synod.waitingAt';
 export interface Response extends EventObject {
   readonly type: typeof RESPONSE;
   /** `done`: the actor has reached a final state. */
-  readonly kind: 'reply' | 'replyWithError' | 'done' | 'cancelled' | NoResponse;
+  readonly kind: 'reply' | 'replyWithError' | 'done' | 'cancelled' | 'conflict' | NoResponse;
   /** The reply, the output or the error. */
   readonly value: unknown;
   /** Set if the awaited work may have succeeded, but a value could not be stored. `value` is that error. */

@@ -191,7 +191,8 @@ export type Change =
   | { readonly kind: 'current'; readonly revision: Revision; readonly snapshot: Uint8Array }
   | { readonly kind: 'step'; readonly revision: Revision; readonly notifications: readonly Notification[] }
   | { readonly kind: 'failed'; readonly error: Uint8Array }
-  | { readonly kind: 'absent' | 'stopped' };
+  /** `conflict`: the actor has another input than the subscriber expects. */
+  | { readonly kind: 'absent' | 'stopped' | 'conflict' };
 
 export interface Update {
   readonly subscriptions: readonly number[];
@@ -208,6 +209,7 @@ export const UPDATE: Format<Update> = tupleOf<Update>({
     failed: { error: PLAIN },
     absent: {},
     stopped: {},
+    conflict: {},
   }),
   isLast: PLAIN,
 });

@@ -3,6 +3,7 @@ import { type ActorKey, keyOf } from './addresses.ts';
 import { type Format, PLAIN, variantsOf } from './format.ts';
 import type { EndOperation, EventOperation } from './operations/event.ts';
 import type { InputOperation } from './operations/input.ts';
+import type { StartOperation } from './operations/start.ts';
 import { operationFormat } from './operations.ts';
 
 /**
@@ -16,7 +17,7 @@ import { operationFormat } from './operations.ts';
  * - `full`: the actor had no room for a `sendTo` from outside Synod, or a function had no room for a request. A full mailbox
  *   still accepts events from Synod's actors.
  * - `rejected`: the event was invalid, and no caller could receive the error, as with `sendTo` or SQL.
- * - `conflict`: its idempotency key belonged to a different event.
+ * - `conflict`: its idempotency key belonged to a different event, or the id of a start to a function with a different input.
  */
 export type DeadLetterReason = (typeof DEAD_LETTER_REASONS)[number];
 
@@ -38,7 +39,7 @@ interface Stamped {
 
 export interface DeadLetterNotice extends Stamped {
   readonly kind: 'deadLetter';
-  readonly operation: EventOperation | EndOperation | InputOperation;
+  readonly operation: EventOperation | EndOperation | InputOperation | StartOperation;
   readonly reason: DeadLetterReason;
   /** Older notices lack the time. */
   readonly atMs?: number;

@@ -2,14 +2,16 @@ import { setMaxListeners } from 'node:events';
 import type { AnyStateMachine } from 'xstate';
 import { freshId } from '../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
-import { anything, checkOption, optionsOf, required } from '../../../actors/support/options.ts';
+import { anything, checkOption, flag, optionsOf, required } from '../../../actors/support/options.ts';
 import type { Arrivals } from '../../../machines/shared/arrivals.ts';
 import { activeTrace } from '../../support/tracing/open-telemetry.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { type CallLimits, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
 import { rejectionError } from '../client/outcomes.ts';
 import type { CallTransit } from '../client/shard-session.ts';
+import { areOtherInputs } from '../data/input-digest.ts';
 import { fitsJournal } from '../data/records.ts';
+import { describeActor, IdempotencyConflictError } from '../logic/actor-errors.ts';
 import { ACTOR_ID } from '../logic/addressing.ts';
 import type { StartOperation } from '../messages/operations/start.ts';
 import { bytesOf, type Operation, withTrace } from '../messages/operations.ts';
@@ -27,7 +29,11 @@ const JOBS = required({
   expected: 'an array of objects with `input` and an optional `id`',
   accepts: Array.isArray,
 });
-const OPTIONS = optionsOf<EnqueueOptions>({ ...WAIT_RULES, transaction: TRANSACTION_RULE });
+const OPTIONS = optionsOf<EnqueueOptions>({
+  ...WAIT_RULES,
+  transaction: TRANSACTION_RULE,
+  keepExisting: flag,
+});
 
 /** What a backend contributes to `enqueue`. */
 export interface EnqueueSettings {
@@ -40,14 +46,14 @@ export interface EnqueueSettings {
   readonly writeToInbox?: (operations: readonly Operation[], limits: CallLimits) => Promise<void>;
 }
 
-/** Starts an actor for each job, and returns their ids. If any job is invalid, none is started. */
+/** Starts an actor for each job, and returns the starts. If any job is invalid, none is started. */
 export async function enqueue(
   client: ActorClient,
   settings: EnqueueSettings,
   machine: string,
   jobs: readonly Job<AnyStateMachine>[],
   options: EnqueueOptions | undefined,
-): Promise<string[]> {
+): Promise<StartOperation[]> {
   const { makeId = freshId, writeToInbox } = settings;
   const limits = limitsOf(options, OPTIONS);
   checkOption(JOBS, jobs, 'jobs');
@@ -56,7 +62,7 @@ export async function enqueue(
   const all = Array.from(jobs, (job, index): StartOperation => {
     checkOption(JOB, job, `jobs[${index}]`);
     const { id = makeId(), input } = job;
-    const start = { kind: 'start', machine, id, data: client.pack([machine, id], 'input', input) } as const;
+    const start = client.startOf([machine, id], input, options?.keepExisting);
     if (!fitsJournal([machine, id], false)) throw rejectionError(start, 'tooLong', undefined);
     bytes += bytesOf(start);
     if (bytes > BATCH.bytesMax) throw tooLarge();
@@ -67,13 +73,17 @@ export async function enqueue(
   if (options?.transaction !== undefined) await client.writeIn(options.transaction, starts, limits.signal);
   else if (writeToInbox !== undefined) await writeToInbox(starts, limits);
   else await submitAll(client, settings, starts, limits);
-  return all.map(({ id }) => id);
+  return all;
 }
 
 /** The first job with an id may have ended and expired by the time that the second arrives. */
 function withoutRepeats(starts: readonly StartOperation[]): StartOperation[] {
   const byId = new Map<string, StartOperation>();
-  for (const start of starts) if (!byId.has(start.id)) byId.set(start.id, start);
+  for (const start of starts) {
+    const first = byId.get(start.id) ?? start;
+    byId.set(start.id, first);
+    if (!start.keepsExisting && areOtherInputs(first.inputDigest, start.inputDigest)) throw repeatedId(start);
+  }
   return [...byId.values()];
 }
 
@@ -95,9 +105,16 @@ async function submitAll(
   // Each call in flight listens to the signal.
   const signal = limits.signal && AbortSignal.any([limits.signal]);
   if (signal !== undefined) setMaxListeners(0, signal);
+  // A conflict must not keep the other jobs from starting, because a repeated call would meet it again.
+  let conflict: Error | undefined;
   try {
     await forEachActor(starts, async (start) => {
-      client.accepted(start, await client.submit(start, { ...limits, signal }));
+      try {
+        client.accepted(start, await client.submit(start, { ...limits, signal }));
+      } catch (error) {
+        if (!(error instanceof IdempotencyConflictError)) throw error;
+        conflict ??= error;
+      }
       arrivals?.release(group, start.acceptedMs!);
     });
   } finally {
@@ -105,6 +122,11 @@ async function submitAll(
     for (const { acceptedMs } of starts) arrivals?.release(group, acceptedMs!);
     if (arrivals !== undefined) client.wakeShards();
   }
+  if (conflict !== undefined) throw conflict;
+}
+
+function repeatedId({ machine, id }: StartOperation): Error {
+  return new IdempotencyConflictError(describeActor([machine, id]), 'batch');
 }
 
 function tooLarge(): BadOptionError {

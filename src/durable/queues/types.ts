@@ -62,12 +62,17 @@ export interface JobFilter {
 
 /** An actor for `enqueue` to start. `input` is required if the machine declares an input. */
 export type Job<Machine extends AnyStateMachine> = Pick<StartOptions<Machine>, 'input'> & {
-  /** Defaults to a random UUID. If the id already exists, the job is skipped. */
+  /** Defaults to a random UUID. A job is skipped if its id already exists with the same input. */
   readonly id?: string | undefined;
 };
 
 /** Options for `enqueue`. */
 export interface EnqueueOptions extends WaitOptions {
+  /**
+   * Accepts an existing function or job even if it was started with a different input, and drops this input. By
+   * default, that is a conflict. An existing statechart is always accepted.
+   */
+  readonly keepExisting?: boolean | undefined;
   /** On PostgreSQL, starts the actors only if this transaction commits. */
   readonly transaction?: ApplicationTransaction;
 }

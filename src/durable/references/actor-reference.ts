@@ -115,6 +115,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
   readonly #client: ActorClient;
   readonly #reader: ActorReader;
   readonly #readStale: ReadStale | undefined;
+  /** Set if the start has gone through the inbox, where it could not report a conflict. */
+  readonly #inputDigest: string | undefined;
 
   /** Not for direct use. Call `system.start` or `system.get` instead. */
   constructor(
@@ -123,6 +125,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     client: ActorClient,
     reader: ActorReader,
     readStale: ReadStale | undefined,
+    inputDigest?: string,
   ) {
     super(...key);
     this.#key = key;
@@ -130,6 +133,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     this.#client = client;
     this.#reader = reader;
     this.#readStale = readStale;
+    this.#inputDigest = inputDigest;
   }
 
   /**
@@ -419,6 +423,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * as {@link waitFor}.
    *
    * @throws CancelledError if the actor is a function that has ended by its cancellation.
+   * @throws IdempotencyConflictError if this reference is from a `start` in a transaction, or from an `enqueue` on
+   * PostgreSQL, and the id belongs to a function with another input.
    *
    * @example
    * const invoice = await system.start('invoice', { id: 'i-1', input: { cents: 900 } });
@@ -426,7 +432,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * const receipt = await invoice.output({ timeoutMs: 60_000 });
    */
   output(options?: WaitOptions): Promise<OutputFrom<Machine>> {
-    return waitForGoal(this.#observed, OUTPUT as Goal<OutputFrom<Machine>>, options);
+    const observed = { ...this.#observed, inputDigest: this.#inputDigest };
+    return waitForGoal(observed, OUTPUT as Goal<OutputFrom<Machine>>, options);
   }
 
   /**

@@ -4,6 +4,7 @@ import {
   anything,
   checkOption,
   checkOptions,
+  flag,
   milliseconds,
   optionsOf,
   required,
@@ -21,7 +22,7 @@ import type { Inquire, Inquired, Measured } from '../messages/inquiries.ts';
 import { INQUIRY } from '../messages/inquiries.ts';
 import type { Measurement } from '../messages/measurements.ts';
 import { MEASUREMENT } from '../messages/measurements.ts';
-import type { Operation } from '../messages/operations.ts';
+import type { StartOperation } from '../messages/operations/start.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
 import { changeAll } from '../operating/pause.ts';
@@ -48,6 +49,7 @@ const START_OPTIONS = required(
   optionsOf<StartOptions<AnyStateMachine>>({
     id: ACTOR_ID,
     input: anything,
+    keepExisting: flag,
     timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
     signal: abortSignal,
     transaction: TRANSACTION_RULE,
@@ -109,13 +111,12 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   ): Promise<Reference<Module, Name>> {
     return this.#options.calls.run('the request to start an actor', async () => {
       checkOptions(START_OPTIONS, options);
-      const { id, input, timeoutMs = CALL_MS, signal, transaction } = options;
-      const reference = this.#referenceTo(machine, id);
-      const packed = this.client.pack([machine, id], 'input', input);
-      const operation: Operation = { kind: 'start', machine, id, data: packed };
+      const { id, input, timeoutMs = CALL_MS, signal, transaction, keepExisting } = options;
+      this.#checkMachine(machine);
+      const operation = this.client.startOf([machine, id], input, keepExisting);
       if (transaction !== undefined) await this.client.writeIn(transaction, [operation], signal);
       else this.client.accepted(operation, await this.client.submit(operation, { timeoutMs, signal }));
-      return reference;
+      return this.#referenceToStarted(machine, operation, transaction !== undefined);
     });
   }
 
@@ -126,8 +127,9 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   ): Promise<Reference<Module, Name>[]> {
     return this.#options.calls.run('the request to enqueue jobs', async () => {
       this.#checkMachine(machine);
-      const ids = await enqueue(this.client, this.#options, machine, jobs, options);
-      return ids.map((id) => this.#referenceTo(machine, id));
+      const starts = await enqueue(this.client, this.#options, machine, jobs, options);
+      const isInInbox = options?.transaction !== undefined || this.#options.writeToInbox !== undefined;
+      return starts.map((start) => this.#referenceToStarted(machine, start, isInInbox));
     });
   }
 
@@ -157,10 +159,20 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     );
   }
 
+  /** A start in the inbox cannot report a conflict to its caller, so the reference reports it instead of an output. */
+  #referenceToStarted<Name extends MachineName<Module>>(
+    machine: Name,
+    { id, inputDigest, keepsExisting }: StartOperation,
+    isInInbox: boolean,
+  ): Reference<Module, Name> {
+    return this.#referenceTo(machine, id, '', isInInbox && !keepsExisting ? inputDigest : undefined);
+  }
+
   #referenceTo<Name extends MachineName<Module>>(
     machine: Name,
     id: string,
     remedy = '',
+    inputDigest?: string,
   ): Reference<Module, Name> {
     const { machines, readStale } = this.#options;
     this.#checkMachine(machine, remedy);
@@ -171,6 +183,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
       this.client,
       this.reader,
       readStale,
+      inputDigest,
     );
   }
 

@@ -6,7 +6,7 @@ import type { ActorKey } from '../messages/addresses.ts';
 
 /** The reason why a subscription receives no more snapshots. */
 export type End =
-  | { readonly kind: 'done' | 'stopped' | 'closed' | 'absent' }
+  | { readonly kind: 'done' | 'stopped' | 'closed' | 'absent' | 'conflict' }
   | { readonly kind: 'failed'; readonly error: unknown };
 
 export interface SnapshotListener {
@@ -24,6 +24,8 @@ export interface ObservedActor {
   readonly key: ActorKey;
   readonly logic: AnyStateMachine;
   readonly client: ActorClient;
+  /** Set if an actor with another input must end the subscription. */
+  readonly inputDigest?: string | undefined;
 }
 
 /** Passes the snapshots of an actor to a listener, and unsubscribes when they end for any reason. */
@@ -41,6 +43,10 @@ export class SnapshotSubscription implements ActorObserver {
 
   get skipsActive(): boolean | undefined {
     return this.#listener.skipsActive;
+  }
+
+  get inputDigest(): string | undefined {
+    return this.#actor.inputDigest;
   }
 
   unsubscribe(): void {
@@ -69,6 +75,10 @@ export class SnapshotSubscription implements ActorObserver {
 
   absent(): void {
     if (!this.#listener.waitsForStart) this.#end({ kind: 'absent' });
+  }
+
+  conflict(): void {
+    this.#end({ kind: 'conflict' });
   }
 
   stopped(): void {

@@ -7,7 +7,7 @@ import { limitsOf } from '../client/call-limits.ts';
 import { ActorEndedError, ActorFailedError, NoSuchActorError } from '../client/errors.ts';
 import { describeActor } from '../client/outcomes.ts';
 import type { WaitOptions } from '../client/types.ts';
-import { CancelledError } from '../logic/actor-errors.ts';
+import { CancelledError, IdempotencyConflictError } from '../logic/actor-errors.ts';
 import { isCancelled } from '../logic/steps/definition.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 import {
@@ -117,6 +117,7 @@ class SnapshotWait<Result> implements SnapshotListener {
         : new ActorFailedError(name, error);
     }
     if (end.kind === 'absent') return new NoSuchActorError(name);
+    if (end.kind === 'conflict') return new IdempotencyConflictError(name, 'input');
     return end.kind === 'closed'
       ? new ClosedError(this.#description)
       : new ActorEndedError(name, end.kind === 'stopped');

@@ -141,12 +141,13 @@ export abstract class BaseActorSystem<Module, Status>
    * majority of the nodes. An in-memory system resolves once it has processed the start.
    *
    * Starting is idempotent, so it is safe to retry. If the machine already has an actor with this id, the
-   * call returns that actor and ignores `input`. If the machine throws while it initializes, the error goes
+   * call returns that actor. A statechart ignores `input` then, whereas a function or a job must have the same input. If the machine throws while it initializes, the error goes
    * to `onActorFailed` and does not reject this call.
    *
    * @param machine The name under which the machines module exports the machine.
    * @throws BadOptionError if the machine is unknown, or if the id or the input is invalid.
    * @throws InvalidDataError if the machine's `schemas` reject the input, even if the actor exists.
+   * @throws IdempotencyConflictError if the id belongs to a function or a job with another input, unless `keepExisting` is set.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be started.
    *
    * @example
@@ -161,8 +162,11 @@ export abstract class BaseActorSystem<Module, Status>
 
   /**
    * Starts an actor for each job, and resolves with their references once the starts are stored. It makes up missing ids, and
-   * skips the ids that exist. On PostgreSQL, it stores all jobs or none, and needs no running worker. Elsewhere, a call that
+   * skips the jobs that exist with the same input. On PostgreSQL, it stores all jobs or none, and needs no running worker. Elsewhere, a call that
    * fails may have started some. Give the jobs ids if you may repeat the call.
+   *
+   * If an id belongs to a job with another input, the call starts the other jobs, and rejects with `IdempotencyConflictError`.
+   * On PostgreSQL, the call resolves, the job becomes a dead letter, and `output()` of its reference rejects.
    *
    * On PostgreSQL, one statement stores the jobs. The call retries by itself if that statement was never sent, or if
    * the server has rolled it back for a transient reason. The call rejects immediately if the password is wrong or a

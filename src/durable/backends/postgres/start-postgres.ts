@@ -4,6 +4,7 @@ import { warningCallback } from '../../../../actors/support/isolated-callback.ts
 import { startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { limitsOf } from '../../client/call-limits.ts';
 import type { MachinesModule } from '../../client/machines-module.ts';
+import { functionOf } from '../../logic/steps/definition.ts';
 import { executorOf } from '../../programs/shard-program.ts';
 import { actorSettings } from '../../settings.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
@@ -121,6 +122,7 @@ async function openMember<Module>(
           ...connection,
           passwordChannel: bridge?.channel,
           schemaBridge,
+          functions: Object.keys(system.machines).filter((name) => functionOf(system.machines[name])),
         }),
         ...(actors && {
           preloadedWorker: executorOf(actors.machines, { ...actorSettings(actors), isDurable: true }).module,

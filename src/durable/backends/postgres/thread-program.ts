@@ -1,4 +1,5 @@
 import type { LoadProgram, ProgramReference } from '../../../../actors/core/program.ts';
+import { convertRows, withInputDigests } from '../fleet/exchange/inbox.ts';
 import { EncryptedDatabase } from './encryption/encrypted-database.ts';
 import { SchemaCipher } from './encryption/schema-cipher.ts';
 import { type MemberProgramOptions, memberProgram, warnThrough } from './member/member-program.ts';
@@ -13,6 +14,8 @@ export interface ThreadProgramOptions
   /** Set if the password is a function, which stays on the thread of the application. */
   readonly passwordChannel: string | undefined;
   readonly schemaBridge: SchemaBridge | undefined;
+  /** The names of the machines that are functions or jobs. */
+  readonly functions: readonly string[];
 }
 
 /** Returns a reference to the program of a member on a real database. */
@@ -21,13 +24,14 @@ export function threadProgram(options: ThreadProgramOptions): ProgramReference {
 }
 
 export const program: LoadProgram = (context, given) => {
-  const { client, passwordChannel, schemaBridge, ...options } = given as ThreadProgramOptions;
+  const { client, passwordChannel, schemaBridge, functions, ...options } = given as ThreadProgramOptions;
   const password = passwordChannel === undefined ? client.password : passwordFrom(passwordChannel);
   const sql = new SqlDatabase({ ...options, client: { ...client, password } }, warnThrough(context));
   const database = options.encryption
     ? new EncryptedDatabase(sql, new SchemaCipher(options.encryption))
     : sql;
+  const convert = schemaBridge ? convertThrough(schemaBridge) : convertRows;
   return memberProgram(context, options, database, {
-    convertRows: schemaBridge && convertThrough(schemaBridge),
+    convertRows: withInputDigests(convert, new Set(functions)),
   });
 };

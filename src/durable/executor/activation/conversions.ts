@@ -2,6 +2,7 @@
 
 import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
+import { inputDigestOf } from '../../data/input-digest.ts';
 import { fitsJournal } from '../../data/records.ts';
 import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
 import { type Command, isCommand, PackedInput } from '../../logic/commands.ts';
@@ -17,6 +18,7 @@ import { isInvocationPath, keyOf, machineOf, ownerOf } from '../../messages/addr
 import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
 import type { SentReport } from '../../messages/executor-messages.ts';
 import { type InputOperation, partiesOf } from '../../messages/operations/input.ts';
+import type { StartOperation } from '../../messages/operations/start.ts';
 import type { Operation } from '../../messages/operations.ts';
 import { isInput, type MachineOperation } from '../../messages/operations.ts';
 import type { Delivery, Input } from '../instance/family.ts';
@@ -161,6 +163,7 @@ export function reportOfSent(
   event: EventObject,
   path: ChildPath,
   data: UserData,
+  isForFunction: boolean,
   warn: (warning: SynodError) => void,
   failSender: ((error: Error) => void) | undefined,
 ): SentReport {
@@ -169,7 +172,8 @@ export function reportOfSent(
     kind,
     operation: { kind: 'post', machine, id, data: packed, path },
   });
-  if (isCommand(event)) return { kind: 'sent', operation: operationOfCommand(data, to, event) };
+  if (isCommand(event))
+    return { kind: 'sent', operation: operationOfCommand(data, to, event, isForFunction) };
   try {
     checkNotStopEvent(event);
     return report('sent', data.pack(to, event, event.type === RESPONSE ? REPLY : EVENT));
@@ -193,7 +197,25 @@ export function reportOfSent(
   }
 }
 
-function operationOfCommand(data: UserData, to: ActorKey, command: Command): Operation {
+/** Returns the fields of a start that depend on its input. */
+function packInput(
+  data: UserData,
+  to: ActorKey,
+  input: unknown,
+  isForFunction: boolean,
+): Pick<StartOperation, 'data' | 'inputDigest'> {
+  const isPacked = input instanceof PackedInput;
+  const bytes = isPacked ? input.bytes : data.pack(to, input, INPUT);
+  if (!isForFunction) return { data: bytes };
+  return { data: bytes, inputDigest: isPacked ? inputDigestOf(bytes) : data.digestOfInput(input, bytes) };
+}
+
+function operationOfCommand(
+  data: UserData,
+  to: ActorKey,
+  command: Command,
+  isForFunction: boolean,
+): Operation {
   const { by } = command;
   const [machine, id] = to;
   const watcher: Watcher = { machine: by.machine, id: by.id, path: by.path };
@@ -203,8 +225,8 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
         kind: 'start',
         machine,
         id,
-        data:
-          command.input instanceof PackedInput ? command.input.bytes : data.pack(to, command.input, INPUT),
+        ...packInput(data, to, command.input, isForFunction),
+        ...(isForFunction && command.keepExisting && { keepsExisting: true }),
         owner: command.isCall && ownerOf(watcher),
         ...(command.isCall && { caller: keyOf(watcher) }),
       };
@@ -217,13 +239,16 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
       const request = data.pack(to, { ...command.event, [REPLY_TO]: by }, EVENT);
       return { kind: 'post', machine, id, data: request, path: [], requester: watcher };
     }
-    default:
+    default: {
+      const expected = isForFunction ? command.expected : undefined;
       return {
         kind: command.type === 'synod.watch' ? 'watch' : 'unwatch',
         machine,
         id,
         watcher: { ...watcher, isCall: command.isCall, ...(command.isProtected && { isProtected: true }) },
+        ...(expected && { inputDigest: packInput(data, to, expected.input, true).inputDigest }),
       };
+    }
   }
 }
 

@@ -2,7 +2,8 @@ import type { EventObject } from 'xstate';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { UserData } from '../../data/user-data.ts';
 import type { Outgoing } from '../../logic/remote-actor.ts';
-import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
+import { functionOf } from '../../logic/steps/definition.ts';
+import { type ActorKey, type ChildPath, machineOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { SentReport } from '../../messages/executor-messages.ts';
 import type { CallerSettings } from '../../settings.ts';
@@ -43,10 +44,11 @@ export class OutgoingEvents implements Outgoing {
   sent(to: ActorKey, event: EventObject, path: ChildPath): void {
     if (typeof event?.type !== 'string')
       throw new TypeError(`an event for ${to.join('/')} must be an object with a \`type\``);
-    const { outbox, interception, tracing, keepForDetached } = this.#options;
+    const { code, outbox, interception, tracing, keepForDetached } = this.#options;
     const { sentInMacrostep } = outbox;
     const failSender = sentInMacrostep && ((error: Error) => sentInMacrostep.sender.failMacrostep(error));
-    const report = reportOfSent(to, event, path, this.data, this.#warn, failSender);
+    const isForFunction = functionOf(code.machines.get(machineOf(to))) !== undefined;
+    const report = reportOfSent(to, event, path, this.data, isForFunction, this.#warn, failSender);
     if (sentInMacrostep !== undefined) {
       interception?.noteSent(sentInMacrostep.sender.key, to);
       outbox.addSent(report);

@@ -208,7 +208,8 @@ export class DriverInputs {
     const child = this.#children.get(step.child);
     const attempts: Partial<Attempts> = child?.getSnapshot() ?? {};
     if (result.status !== 'error') this.#callees.noteRepaired(key);
-    else if (!this.#children.isInterrupted(step.child)) this.#callees.keep(key, execution.waiting.get(key));
+    else if (!this.#children.isInterrupted(step.child))
+      this.#callees.noteRejected(key, execution.waiting.get(key), result.error);
     const ending = child === undefined ? result : withAttempts(result, step, child, this.#keys);
     // A child that is done has taken effect, even if its result has then become an error because it was too large.
     const isInDoubt = attempts.isInDoubt ?? attempts.status === 'done';

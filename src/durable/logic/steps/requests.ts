@@ -109,6 +109,7 @@ const CALL_OPTIONS = optionsOf<CallOptions>({
   ...WAITING_RULES,
   id: text,
   input: anything,
+  keepExisting: flag,
   cancellable: flag,
 });
 const RECEIVE_OPTIONS = required(
@@ -236,6 +237,7 @@ export function methodsFor(
         machine,
         id: options?.id ?? uniqueId(),
         input: copy,
+        keepExisting: options?.id === undefined || options.keepExisting,
       });
       return ask(name, {
         kind: 'call',

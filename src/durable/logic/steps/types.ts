@@ -282,7 +282,8 @@ export interface Steps<
     options?: NameOptions & CancellableOptions,
   ) => Promise<void>;
   /**
-   * Starts an independent actor unless its id exists, and resolves with a reference to it.
+   * Starts an independent actor unless its id exists, and resolves with a reference to it. If the id belongs to a
+   * function with a different input, the start becomes a dead letter.
    *
    * @example
    * export const billing = fromSteps(async ({ self, start, output }) => {
@@ -298,6 +299,8 @@ export interface Steps<
   /**
    * Starts an actor unless its id exists, and resolves with its output. Rejects like `output`. An actor that the call has
    * created is cancelled when the function is cancelled, returns or is deleted, or when `signal` aborts.
+   *
+   * Rejects with `SYNOD_IDEMPOTENCY_CONFLICT` if the id belongs to a function with a different input.
    *
    * Aborting `signal` cancels the callee without waiting for its cleanup. If anyone else cancels the callee, the call
    * rejects with `SYNOD_CANCELLED`. If the function fails, the callee continues, so that a retry can use its result. It

@@ -54,7 +54,7 @@ export interface EndOperation extends Addressed {
   readonly path: ChildPath;
   readonly watched: ActorKey;
   /** Set only for invocations. Absent if the watched actor has failed, but can still respond after a retry. */
-  readonly reason?: NoResponse | undefined;
+  readonly reason?: NoResponse | 'conflict' | undefined;
   /** Set if the actor is a function that has ended by its cancellation. */
   readonly isCancelled?: true | undefined;
   /** The event of a rejected request, so that a retry of the requester can send it again. */

@@ -11,6 +11,10 @@ export interface StartOperation extends Checkable {
   readonly caller?: ActorKey | undefined;
   /** Keeps the order of a batch or a fan-out that is spread over several shards. See `Arrivals`. */
   readonly acceptedMs?: number | undefined;
+  /** Set if the machine is a function. See `inputDigestOf`. */
+  readonly inputDigest?: string | undefined;
+  /** Set if an actor with another input is no conflict. */
+  readonly keepsExisting?: true | undefined;
 }
 
 export const START: Definition<StartOperation, 'machine'> = {
@@ -22,6 +26,8 @@ export const START: Definition<StartOperation, 'machine'> = {
     caller: PLAIN,
     acceptedMs: PLAIN,
     isUnchecked: PLAIN,
+    inputDigest: PLAIN,
+    keepsExisting: PLAIN,
   },
   writes: true,
   role: 'machine',

@@ -6,10 +6,19 @@ export interface SubscribeOperation extends Addressed {
   readonly subscription: number;
   /** Whether the subscriber needs no macrostep but the last. */
   readonly skipsActive?: boolean;
+  /** Set if the subscriber must not receive the result of another input. */
+  readonly inputDigest?: string | undefined;
 }
 
 export const SUBSCRIBE: Definition<SubscribeOperation, 'observer'> = {
-  layout: { ...ADDRESSED, subscription: PLAIN, skipsActive: PLAIN, unused5: GAP, ...TRACE_AFTER_6 },
+  layout: {
+    ...ADDRESSED,
+    subscription: PLAIN,
+    skipsActive: PLAIN,
+    unused5: GAP,
+    ...TRACE_AFTER_6,
+    inputDigest: PLAIN,
+  },
   writes: false,
   role: 'observer',
 };

@@ -64,6 +64,7 @@ export function assembleDelivery({ options }: Setup, parts: WithLifecycle) {
     executors,
     replies,
     streams,
+    notices,
     clock,
     mailboxMax,
     durability,

@@ -12,6 +12,7 @@ import type { Runner } from '../lifecycle/runner.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
+import type { Notices } from '../responses/notices.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Stream, Streams } from '../responses/streams.ts';
 import type { Source } from '../state/actor/usage.ts';
@@ -75,6 +76,7 @@ interface IntakeOptions {
   readonly executors: Executors;
   readonly replies: Replies;
   readonly streams: Streams;
+  readonly notices: Notices;
   readonly clock: ShardClock;
   readonly mailboxMax: number;
   readonly durability: Durability;
@@ -203,7 +205,11 @@ export class Intake {
 
   #needsInbox(operation: Operation): boolean {
     const { inbox } = this.#options.handlers[operation.kind].needs;
-    return inbox === 'always' || (inbox === 'ifMissing' && this.isFree(keyOf(operation)));
+    if (inbox !== 'ifMissing') return inbox === 'always';
+    const key = keyOf(operation);
+    if (this.isFree(key)) return true;
+    // The inbox may delete the actor, and start one with the expected input.
+    return 'inputDigest' in operation && this.#options.directory.hasOtherInput(key, operation.inputDigest);
   }
 
   /** Returns whether an operation follows a timer that must wait for the inbox. */

@@ -86,6 +86,8 @@ function isForSameInvocation(one: Operation, other: Operation): boolean {
 function isProvisional(actor: ManagedActor, operation: Operation): operation is EndOperation {
   if (!isEnd(operation)) return false;
   const { kind, data, path, reason = 'failed', request } = operation;
+  // Asking again would yield the result of the other input.
+  if (reason === 'conflict') return false;
   // An actor that is started again under the same id has an output, but does not know an earlier request.
   const isForOutput = isInvocationPath(path) && linkOf(actor, path)?.isForOutput === true;
   if (kind === 'done') return isForOutput && data === undefined;

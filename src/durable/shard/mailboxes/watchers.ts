@@ -182,6 +182,11 @@ export class Watchers {
     else this.#notify(key, watcher, 'error', new DataCodec().pack(new Error(`there is no ${key.join('/')}`)));
   }
 
+  /** Notifies a `call` that its id belongs to an actor with another input. */
+  notifyOfConflict(watched: ActorKey, { machine, id, path }: Watcher): void {
+    this.#outgoing.push({ kind: 'error', machine, id, data: undefined, path, watched, reason: 'conflict' });
+  }
+
   watch(actor: ManagedActor, watcher: Watcher): void {
     const { key, record, state } = actor;
     if (record === undefined) {

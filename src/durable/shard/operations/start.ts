@@ -6,10 +6,14 @@ export const start: Handler<'start'> = {
   needs: { actor: true, inbox: 'always' },
   isPostponable: true,
 
-  intercept(operation, _, { fitsKey, retention }) {
+  intercept(operation, { caller }, { fitsKey, retention, directory, notices }) {
     if (!fitsKey(keyOf(operation))) return 'tooLong';
     retention.free(keyOf(operation));
-    return undefined;
+    if (operation.keepsExisting || !directory.hasOtherInput(keyOf(operation), operation.inputDigest))
+      return undefined;
+    // A `call` learns of the conflict from the watch that follows its start.
+    if (caller === undefined && operation.owner === undefined) notices.deadLetter(operation, 'conflict');
+    return 'conflict';
   },
 
   accept(operation, actor, { caller, source }, { intake, activations, directory, durability }) {

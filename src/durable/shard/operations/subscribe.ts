@@ -7,11 +7,13 @@ export const subscribe: Handler<'subscribe'> = {
   needs: { actor: true, inbox: 'ifMissing' },
   isPostponable: false,
 
-  accept(operation, actor, { openStream }, { streams, mailboxes }) {
+  accept(operation, actor, { openStream }, { streams, mailboxes, directory }) {
     const stream = openStream?.();
     const subscription = stream && streams.subscribe(stream, operation);
     if (subscription === undefined) return null;
     if (actor === undefined) streams.activate(subscription, { kind: 'absent' });
+    else if (directory.hasOtherInput(actor.key, operation.inputDigest))
+      streams.activate(subscription, { kind: 'conflict' });
     else if (skipsMailbox(actor)) streams.activate(subscription, firstChangeOf(actor));
     else mailboxes.append(actor, operation).subscription = subscription;
     return null;

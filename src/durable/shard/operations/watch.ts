@@ -1,3 +1,4 @@
+import { areOtherInputs } from '../../data/input-digest.ts';
 import { isKeptPath, keyOf } from '../../messages/addresses.ts';
 import { notifiedWaitersOf } from '../mailboxes/kept-callees.ts';
 import type { Handler } from './handler.ts';
@@ -22,7 +23,10 @@ export const watch: Handler<'watch'> = {
     return null;
   },
 
-  process: ({ watcher }, actor, { watchers }) => watchers.watch(actor, watcher),
+  process({ watcher, inputDigest }, actor, { watchers }) {
+    if (areOtherInputs(inputDigest, actor.record?.inputDigest)) watchers.notifyOfConflict(actor.key, watcher);
+    else watchers.watch(actor, watcher);
+  },
 };
 
 export const unwatch: Handler<'unwatch'> = {

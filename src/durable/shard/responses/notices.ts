@@ -78,7 +78,8 @@ export class Notices {
    */
   deadLetter(operation: Operation, reason: DeadLetterReason): void {
     const isFailedInput = reason === 'threw' && isInput(operation) && operation.data !== undefined;
-    if (!isEvent(operation) && !isFailedInput) return;
+    const isRefusedStart = reason === 'conflict' && operation.kind === 'start';
+    if (!isEvent(operation) && !isFailedInput && !isRefusedStart) return;
     // A response is no longer needed once its invocation has ended.
     if (reason !== 'threw' && isResponse(operation)) return;
     this.deadLetters += 1;

@@ -1,8 +1,10 @@
 import { type ActorRecord, ALWAYS_DUE, newRecord } from '../../data/actor-record.ts';
+import { areOtherInputs } from '../../data/input-digest.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { EmitBatch } from '../../messages/emitted-events.ts';
 import type { StepErrors } from '../../messages/history.ts';
+import type { StartOperation } from '../../messages/operations/start.ts';
 import type { MachineOperation } from '../../messages/operations.ts';
 import {
   type ActorStatus,
@@ -94,6 +96,27 @@ export class Directory {
     return this.#actors.get(name)?.exists ?? (entries.unloaded.has(name) || records?.has(key) === true);
   }
 
+  /**
+   * Returns whether the actor that an id has once its mailbox is processed was started with another input. The actor is not
+   * brought into memory. Needs the reads of {@link probe}.
+   */
+  hasOtherInput(key: ActorKey, inputDigest: string | undefined): boolean {
+    if (inputDigest === undefined || this.isBeingStopped(key)) return false;
+    return areOtherInputs(inputDigest, (this.#queuedStartOf(key) ?? this.recordOf(key))?.inputDigest);
+  }
+
+  #queuedStartOf(key: ActorKey): StartOperation | undefined {
+    const { entries } = this.#options;
+    const actor = this.inMemory(key);
+    if (actor === undefined) {
+      const sequence = entries.unloaded.get(uniqueName(key))?.lastStart;
+      return sequence === undefined ? undefined : (entries.peek(sequence).operation as StartOperation);
+    }
+    if (actor.record !== undefined && actor.mailbox.stops === 0) return undefined;
+    const operations = actor.mailbox.slice(0).map(({ operation }) => operation);
+    return operations.findLast((operation) => operation.kind === 'start');
+  }
+
   /** Returns whether {@link find} may be called in this turn. If not, the actor's records are loaded. */
   canFind(key: ActorKey): boolean {
     return this.#options.reads.isReady(() => this.probe(key));
@@ -151,10 +174,11 @@ export class Directory {
   begin(
     actor: ManagedActor,
     incarnation: string,
-    { owner, caller }: Pick<ActorRecord, 'owner' | 'caller'>,
+    { owner, caller, inputDigest }: Pick<ActorRecord, 'owner' | 'caller' | 'inputDigest'>,
   ): void {
     const record = newRecord(incarnation);
     if (owner !== undefined) Object.assign(record, { owner, caller });
+    if (inputDigest !== undefined) record.inputDigest = inputDigest;
     actor.begin(record);
     this.setStatus(actor, 'active');
     this.noteChanged(actor);

@@ -102,6 +102,12 @@ export class MailboxEntries {
     return entries.sort((one, other) => Number(one.retry === undefined) - Number(other.retry === undefined));
   }
 
+  /** Decodes an entry of an unloaded mailbox, and leaves it there. Needs the reads of {@link probe}. */
+  peek(sequence: number): StoredEntry {
+    const journal = this.#journal.settled ?? this.#journal;
+    return readEntry(this.#packed.get(sequence) ?? journal.get([TABLES.mailbox, sequence])!);
+  }
+
   /** Makes the reads of {@link read}. See `Reads`. */
   probe(sequences: readonly number[]): void {
     for (const sequence of sequences)

@@ -8,6 +8,8 @@ export interface UnloadedMailbox {
   readonly sequences: number[];
   /** When the first entry was accepted, if that is a `start`. */
   readonly startMs: number | undefined;
+  /** The sequence number of the last `start`, if there is one. */
+  lastStart: number | undefined;
   /** Whether the last `start` or `stop` in the mailbox is a `stop`. */
   isStopped: boolean;
   /** Whether all entries can stay on disk for as long as the actor is paused. */
@@ -69,13 +71,15 @@ export class UnloadedMailboxes {
     const known = this.#byName.get(name);
     if (known !== undefined) {
       known.sequences.push(sequence);
+      if (kind === 'start') known.lastStart = sequence;
       known.canWait &&= canWait;
       if (kind === 'start' || kind === 'stop') known.isStopped = kind === 'stop';
       return;
     }
     const startMs = kind === 'start' ? acceptedMs : undefined;
+    const lastStart = kind === 'start' ? sequence : undefined;
     // An array that has grown by `push` reserves room for 16 more elements.
-    const mailbox = { key, sequences: [sequence], startMs, isStopped: kind === 'stop', canWait };
+    const mailbox = { key, sequences: [sequence], startMs, lastStart, isStopped: kind === 'stop', canWait };
     this.#byName.set(name, mailbox);
     this.#byMachine.set(machine, (this.#byMachine.get(machine) ?? new Set()).add(mailbox));
   }

@@ -90,7 +90,7 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
   readonly basePath?: string;
   /**
    * Decides every call. Only `true` and the result of `allow` allow it. The function may call `system.start`, because
-   * starting an existing actor changes nothing. The client gets these responses:
+   * repeating a start changes nothing. The client gets these responses:
    *
    * - A `Response` with a status of 400 or above, whether the function returns or throws it. A multiplexed stream passes on
    *   only its status.

@@ -217,6 +217,7 @@ export class Jobs {
       await this.#enqueue(
         'echo',
         [input, 'repeated'].map((input) => ({ id: 'echo', input })),
+        { keepExisting: true },
       );
       const output = await this.#system.get('echo', 'echo').output(WAIT).catch(String);
       ledger.check(output === input, 'an expired id is free', `the ${input} job has the output ${output}`);
@@ -227,10 +228,14 @@ export class Jobs {
   }
 
   /** On PostgreSQL, the jobs pass through the inbox. */
-  async #enqueue(machine: string, jobs: readonly { id: string; input?: unknown }[]): Promise<void> {
+  async #enqueue(
+    machine: string,
+    jobs: readonly { id: string; input?: unknown }[],
+    options: { keepExisting?: boolean } = {},
+  ): Promise<void> {
     const { world } = this.#deployment;
     const transaction = world instanceof PostgresWorld ? new SimulatedTransaction(world.server) : undefined;
-    await this.#system.enqueue(machine, jobs, { ...WAIT, ...(transaction && { transaction }) });
+    await this.#system.enqueue(machine, jobs, { ...WAIT, ...options, ...(transaction && { transaction }) });
     transaction?.commit();
     await pause(this.#ledger.clock, 2);
   }

@@ -69,7 +69,7 @@ describe('the id of an ended job', () => {
       onActorFailed() {},
     });
     const start = (input: unknown, ms = 0) =>
-      system.start('job', { id: 'a', input }).then(() => system.advance(ms));
+      system.start('job', { id: 'a', input, keepExisting: true }).then(() => system.advance(ms));
     return Object.assign(state, { system, ran, start, [Symbol.asyncDispose]: () => system.close() });
   }
 
@@ -94,11 +94,21 @@ describe('the id of an ended job', () => {
       expect(world.ran).to.deep.equal([1, 2, 3]);
     });
 
+  it('is a conflict for another input only until it has expired', async () => {
+    await using world = await open({ doneMs: 20 });
+    const start = () => world.system.start('job', { id: 'a', input: 2 });
+    await world.start(1, 19);
+    expect(await start().catch(({ code }: Any) => code)).to.equal('SYNOD_IDEMPOTENCY_CONFLICT');
+    await world.system.advance(1);
+    expect(await (await start()).output()).to.equal(2);
+  });
+
   it('starts nothing if it is repeated far back in one enqueue', async () => {
     await using world = await open({ doneMs: 0 });
     const jobs = await world.system.enqueue(
       'job',
       Array.from({ length: 600 }, (_, input) => ({ id: 'a', input })),
+      { keepExisting: true },
     );
     await world.system.advance(1000);
     expect([jobs.length, world.ran]).to.deep.equal([600, [0]]);

@@ -2,10 +2,12 @@
  * Converts the rows of the inbox to operations. A row can hold anything, because applications may insert into the table.
  * A conversion that threw, or blocked the thread until its lease ended, would do so again in each process that takes over.
  */
+
 import { isWellFormedString } from '../../../../../actors/encoding/plain-data.ts';
 import { checkOption } from '../../../../../actors/support/options.ts';
 import { hasMoreContainers, roundingProblemIn } from '../../../../support/json-text.ts';
 import { DataCodec } from '../../../data/codec/data-codec.ts';
+import { inputDigestOf } from '../../../data/input-digest.ts';
 import { keyedOperation } from '../../../data/key-record.ts';
 import { fitsJournal, readValue } from '../../../data/records.ts';
 import { DATA_BYTES_MAX } from '../../../data/user-data.ts';
@@ -13,6 +15,7 @@ import { ACTOR_ID } from '../../../logic/addressing.ts';
 import { AN_EVENT, checkNotStopEvent } from '../../../logic/responses.ts';
 import { describeThrown } from '../../../logic/thrown.ts';
 import { type ActorKey, keyOf } from '../../../messages/addresses.ts';
+import type { StartOperation } from '../../../messages/operations/start.ts';
 import { OPERATION, type Operation, withTrace } from '../../../messages/operations.ts';
 import { rejectedOperation } from '../../../shard/delivery/stored-operations.ts';
 import type { InboxRow } from '../database.ts';
@@ -138,12 +141,25 @@ function unpacked(bytes: Uint8Array, labels: Labels): Operation {
   const isTraced =
     trace && [trace.traceId, trace.spanId, trace.state || '-'].every(isName) && Number.isInteger(trace.flags);
   const traced = (checked: Operation): Operation => withTrace(checked, isTraced ? trace : undefined);
-  if (kind === 'start') return traced({ kind, machine, id, data });
+  if (kind === 'start') return traced({ kind, machine, id, data, ...comparisonOf(operation) });
   if (kind !== 'keyed') return traced({ kind, machine, id, data, path: [] });
   const { hash, digest } = operation;
   if (![hash, digest].every((part) => typeof part === 'string' && /^[\w-]{1,64}$/.test(part)))
     throw invalid();
   return traced({ kind, machine, id, data, hash, digest, awaits: 'acceptance' });
+}
+
+function comparisonOf({ inputDigest, keepsExisting }: StartOperation): Partial<StartOperation> {
+  if (!isName(inputDigest)) return {};
+  return { inputDigest, ...(keepsExisting === true && { keepsExisting }) };
+}
+
+/** Adds the digest of the input to the operation of a row, if SQL has written that row to start an actor. */
+export function withInputDigest(operation: Operation, row: InboxRow): Operation {
+  if (operation.kind !== 'start' || row.kind === 'packed') return operation;
+  // The operation has the result of a schema, which may add a different default each time.
+  const input: unknown = row.json === null ? undefined : JSON.parse(row.json);
+  return { ...operation, inputDigest: inputDigestOf(codec.pack(input)) };
 }
 
 function isName(value: unknown): value is string {

@@ -5,7 +5,7 @@ import { type ActorKey, machineOf, uniqueName } from '../../../messages/addresse
 import type { Inbox, InboxReader, InboxScope, StoredOperation } from '../../../shard/backend.ts';
 import type { InboxPage, InboxRequest, InboxRow, UnreadRows } from '../database.ts';
 import { InboxProgress, type Read, type Remainder } from './inbox-progress.ts';
-import { operationOf, type Validator } from './inbox-rows.ts';
+import { operationOf, type Validator, withInputDigest } from './inbox-rows.ts';
 
 /** A shard deletes an inbox row as if it were a record in this table of its journal. */
 const INBOX = 'inbox';
@@ -32,6 +32,17 @@ export type ConvertRows = (
 ) => void;
 
 export const convertRows: ConvertRows = (rows, done) => done(rows.map((row) => storedOperationOf(row)));
+
+/** Extends a conversion, so that the starts that SQL has written for these machines have the digests of their inputs. */
+export function withInputDigests(convert: ConvertRows, functions: ReadonlySet<string>): ConvertRows {
+  return (rows, done) => {
+    const withDigest = (stored: StoredOperation, index: number): StoredOperation =>
+      functions.has(stored.operation.machine)
+        ? { ...stored, operation: withInputDigest(stored.operation, rows[index]!) }
+        : stored;
+    convert(rows, (operations) => done(operations.map(withDigest)));
+  };
+}
 
 export interface ShardInboxOptions {
   readonly shard: number;

@@ -14,7 +14,7 @@ import { PROGRESS } from '../../../shard/state/index-records.ts';
 import type { ActorBackup } from '../../../system/back-up.ts';
 import type { InboxRow } from '../../fleet/database.ts';
 import { storedOperationOf } from '../../fleet/exchange/inbox.ts';
-import type { Validator } from '../../fleet/exchange/inbox-rows.ts';
+import { type Validator, withInputDigest } from '../../fleet/exchange/inbox-rows.ts';
 import type { PostgresSettings } from '../options.ts';
 import { Snapshot } from './snapshot.ts';
 import type { TransactionLimits } from './transaction.ts';
@@ -90,7 +90,8 @@ async function* journalOf(
 }
 
 function restoredOperationOf(row: InboxRow, validator: Validator | undefined): Operation {
-  const { operation } = storedOperationOf(row, validator);
+  // A backup does not know which machines are functions. No later start of a statechart has a digest to compare.
+  const operation = withInputDigest(storedOperationOf(row, validator).operation, row);
   if (validator !== undefined || row.kind === 'packed') return operation;
   const { kind } = operation;
   return kind === 'start' || kind === 'post' || kind === 'keyed'

@@ -59,6 +59,18 @@ export class Callees {
     if (hasFailed) this.keep(call.key, call);
   }
 
+  /** Notes that a call has rejected. The actor of a conflict is not its callee, so a retry starts with the same check. */
+  noteRejected(key: string, call: Call | undefined, error: unknown): void {
+    if (!isSynodError(error) || error.code !== 'SYNOD_IDEMPOTENCY_CONFLICT') {
+      this.keep(key, call);
+      return;
+    }
+    const step = this.#log.stepOf(key);
+    if (step.callee === undefined || step.kept !== undefined) return;
+    const { callee, ...withoutCallee } = step;
+    this.#log.set(key, withoutCallee);
+  }
+
   /** @param call Undefined if the function has yet to reach the call. */
   keep(key: string, call: Call | undefined): void {
     const step = this.#log.stepOf(key);
