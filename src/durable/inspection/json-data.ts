@@ -10,9 +10,13 @@ export function jsonDataOf(value: unknown): unknown {
   return Object.fromEntries(entries.map(([key, item]) => [String(key), jsonDataOf(item)]));
 }
 
-/** Returns a shallow copy with a hidden `toJSON` method, so that only serializers see the converted data. */
-export function withJson<Value extends object>(value: Value, toJSON: () => unknown): Value {
-  return Object.defineProperty({ ...value }, 'toJSON', { value: toJSON });
+/**
+ * Returns a shallow copy with a hidden `toJSON` method, so that only serializers see the converted data.
+ * @param convert Receives the copy as it is when it is serialized, because an observer may have removed secrets from it.
+ */
+export function withJson<Value extends object>(value: Value, convert: (copy: Value) => unknown): Value {
+  const copy = { ...value };
+  return Object.defineProperty(copy, 'toJSON', { value: () => convert(copy) });
 }
 
 /** Estimates the memory that data without cycles occupies. */

@@ -102,7 +102,7 @@ export class ObserverAdapter {
       const { sourceRef: source, event } = inspected;
       const actorRef = this.#register(inspected).ref;
       const sourceRef = source && (this.#actors.get(source.sessionId)?.ref ?? source);
-      this.#emit({ type, rootId, actorRef, sourceRef, event: withJson(event, () => jsonDataOf(event)) });
+      this.#emit({ type, rootId, actorRef, sourceRef, event: withJson(event, jsonDataOf) });
     } else if (type === '@xstate.snapshot') {
       const { event, snapshot } = inspected;
       const actor = this.#register(inspected, snapshot);
@@ -174,7 +174,7 @@ export class ObserverAdapter {
     actor.received = received;
     actor.shown = snapshot;
     const { ref: actorRef, rootId } = actor;
-    const shownEvent = withJson(event, () => jsonDataOf(event));
+    const shownEvent = withJson(event, jsonDataOf);
     this.#emit({ type: '@xstate.snapshot', rootId, actorRef, event: shownEvent, snapshot });
     // A user's actor that is done or failed stays in its system, and can be loaded again.
     const staysStored = actor.isHosted && linkedParentOf(actorRef) === undefined && status !== 'stopped';
@@ -209,9 +209,9 @@ export class ObserverAdapter {
 
 /** Returns a snapshot as the observer sees it. */
 function shownOf({ fitValue }: Registration, received: InspectedSnapshot): object {
-  const { value, error } = received;
-  return withJson({ ...received, ...(error !== undefined && { error: revived(error) }) }, () =>
-    jsonDataOf({ ...received, value: fitValue(value) }),
+  const error = revived(received.error);
+  return withJson({ ...received, ...(error !== undefined && { error }) }, (shown) =>
+    jsonDataOf({ ...shown, value: fitValue(shown.value) }),
   );
 }
 

@@ -171,3 +171,30 @@ describe('the path from actors to an observer', () => {
     expect(copy.type).to.equal('big');
   });
 });
+
+describe('an observer that removes secrets in place', () => {
+  it('keeps them out of the JSON of events and snapshots', () => {
+    const messages: string[] = [];
+    const { listener } = new ObserverAdapter(
+      ({ event, snapshot }) => {
+        if (event === undefined) return;
+        delete event.card;
+        if (snapshot !== undefined) {
+          snapshot.context = {};
+          snapshot.error.message = 'declined';
+          delete snapshot.error.stack;
+        }
+        messages.push(JSON.stringify({ event, snapshot }));
+      },
+      () => undefined,
+    );
+    const { rootId, actorRef } = snapshotEvent('a', 'paying');
+    const event = { type: 'pay', card: '4242' };
+    const error = { name: 'Error', message: '4242', stack: '4242' };
+    const snapshot = { status: 'error', value: 'paying', context: { card: '4242' }, error };
+    listener({ type: '@xstate.event', rootId, actorRef, event } as InspectionEvent);
+    listener({ type: '@xstate.snapshot', rootId, actorRef, event, snapshot } as InspectionEvent);
+    expect(messages).to.have.length(2);
+    expect(messages.join()).to.include('declined').and.not.include('4242');
+  });
+});
