@@ -64,7 +64,7 @@ export interface ActorRecord {
   wasCancelled?: boolean;
   /** Whether a callee is a statechart that has failed in a state without a transition for a cancellation. */
   ignoresCancel?: boolean;
-  /** An actor that has waited for this one, was notified of its present failure, and has then stopped waiting. */
+  /** An actor that has waited for this one, was notified of its failure, and has then stopped waiting. See `noteRecovery`. */
   handledBy?: ActorKey | undefined;
   /** See `StartOperation.inputDigest`. Older records lack it. */
   inputDigest?: string | undefined;

@@ -18,6 +18,7 @@ import type { Durability } from './durability.ts';
 import type { Monitor } from './lifecycle/monitor.ts';
 import type { Runner } from './lifecycle/runner.ts';
 import type { Limiter } from './limiter/limiter.ts';
+import { noteRecovery } from './mailboxes/retries.ts';
 import type { Watchers } from './mailboxes/watchers.ts';
 import { updateSnapshot } from './responses/macrostep-notifications.ts';
 import { snapshotReplyOf } from './responses/stored-replies.ts';
@@ -243,6 +244,9 @@ export class Reports {
     const record = actor.record!;
     const before = monitor.tracedState(actor);
     this.#notePendingWork(actor, state);
+    // The load for a retry precedes the repetition of the operation that has failed.
+    if (kind !== 'loaded' || actor.mailbox.at(0)?.retry?.isSkipping)
+      noteRecovery(this.#options.directory, actor, state);
     const status = output === undefined ? 'active' : 'done';
     const isChangedByLoad = kind === 'loaded' && isChangingLoad(actor, state);
     const published = updateSnapshot(

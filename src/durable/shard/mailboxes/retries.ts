@@ -5,9 +5,9 @@ import { recoverFormat4Failure } from '../../data/migrations/format-4-actors.ts'
 import type { Retry } from '../../data/stored-entry.ts';
 import { isResponse, requesterOf } from '../../logic/responses.ts';
 import { isRejection } from '../../logic/retry/attempt.ts';
-import { isInvocationPath, keyOf, namesOf, uniqueName } from '../../messages/addresses.ts';
+import { isInvocationPath, isKeptPath, keyOf, namesOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply } from '../../messages/client-messages.ts';
-import { EVENT_CAUSE, type Load } from '../../messages/executor-messages.ts';
+import { EVENT_CAUSE, type Load, type State } from '../../messages/executor-messages.ts';
 import { SKIPPED } from '../../messages/history.ts';
 import type { EndOperation, EventOperation } from '../../messages/operations/event.ts';
 import {
@@ -231,10 +231,22 @@ function clearFailure(directory: Directory, actor: ManagedActor): void {
   record.error = undefined;
   record.failedOperation = undefined;
   record.heldResponses = undefined;
-  record.handledBy = undefined;
   record.restarts = 0;
   record.restartMs = 0;
   directory.setStatus(actor, 'active');
+  directory.noteChanged(actor);
+}
+
+/**
+ * Forgets who has handled an actor's failure once a retry has succeeded, which is when the actor has no pending work.
+ * Until then, the work that the retry has resumed can fail again, and a bulk retry must still leave the actor out.
+ */
+export function noteRecovery(directory: Directory, actor: ManagedActor, { dueMs, claims }: State): void {
+  const record = actor.record!;
+  if (record.handledBy === undefined || dueMs !== undefined || claims?.length) return;
+  if (record.watchers.some(({ isLink, path }) => isLink && isInvocationPath(path) && !isKeptPath(path)))
+    return;
+  record.handledBy = undefined;
   directory.noteChanged(actor);
 }
 

@@ -489,6 +489,41 @@ describe('a bulk retry of an actor whose reply or output another actor has await
     expect(outage.shipments).to.equal(0);
   });
 
+  for (const when of Object.keys(targets) as (keyof typeof targets)[])
+    it(`still leaves out a refunded actor that ${when} after its retry by id has failed`, async () => {
+      const { system, outage } = await withTargets(when, async ({ request, output, step }, [to]) => {
+        const result = when.includes('request') ? request('order', to, order) : output('order', to);
+        await result.catch(() => step('refund', () => {}));
+      });
+      outage.isDown = true;
+      await system
+        .get('target', 'x')
+        .retry()
+        .catch(() => {});
+      await system.advance(1000);
+      await system.crash();
+      outage.isDown = false;
+      await system.get('target', 'y').delete();
+      expect(await system.retry({})).to.deep.equal({ retried: 0, failed: 0, handled: 1 });
+      expect(outage.shipments).to.equal(0);
+    });
+
+  it('retries an actor for a later failure once its retry by id has succeeded', async () => {
+    const { system, outage } = await withTargets('fails after accepting the request', ({ request }, [to]) =>
+      request('order', to, order).catch(() => {}),
+    );
+    const target = system.get('target', 'x');
+    await target.retry();
+    await system.advance(1000);
+    outage.isDown = true;
+    await target.send(order);
+    await system.advance(1000);
+    outage.isDown = false;
+    expect(await system.retry({})).to.deep.equal({ retried: 1, failed: 0 });
+    await system.advance(1000);
+    expect(outage.shipments).to.equal(2);
+  });
+
   for (const [when, targetOf] of Object.entries(targets))
     for (const [who, waiterOf] of Object.entries(waiters)) {
       async function afterFailure(refunds: boolean) {
