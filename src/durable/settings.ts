@@ -231,6 +231,18 @@ export function checkRetention({ retention }: ActorSettings, machines: readonly 
     checkOption(oneOf(machines), name, 'retention.machines');
 }
 
+/** Returns a retention that removes only the actors of these machines. */
+export function retentionFor(
+  machines: readonly string[],
+  { doneMs, failedMs, machines: own, ...others }: Partial<RetentionSettings>,
+): Partial<RetentionSettings> {
+  const timesOf = (name: string): Partial<RetentionSettings> => ({
+    doneMs: own?.[name]?.doneMs ?? doneMs ?? RETENTION.doneMs,
+    failedMs: own?.[name]?.failedMs ?? failedMs ?? RETENTION.failedMs,
+  });
+  return { ...others, machines: Object.fromEntries(machines.map((name) => [name, timesOf(name)])) };
+}
+
 /**
  * @param hasBorrowers Whether other processes can run the jobs of this one.
  * @throws BadOptionError if `perProcess` names an unknown queue, or has a 0 under which jobs would never run.

@@ -1,3 +1,4 @@
+import { isWellFormedString } from '../../../../actors/encoding/plain-data.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { checkOption, flag, milliseconds, type Rule, whole } from '../../../../actors/support/options.ts';
 import { isObject, isObjectLiteral } from '../../../../actors/support/realms.ts';
@@ -18,6 +19,12 @@ export interface PostgresOptions {
    * Synod rejects a schema in which one of your tables has a name that Synod needs.
    */
   readonly schema?: string | undefined;
+  /**
+   * The name of the application. A schema belongs to the first application that runs actors on it, and rejects the
+   * `createActorSystem` of any other. Defaults to the name of the package that contains the machines module, or else the
+   * working directory, or else to `unnamed`.
+   */
+  readonly application?: string | undefined;
   /**
    * The number of shards, which limits how many processes can share the actors. The maximum is 1,024. The number is
    * fixed when the schema is created, so the value must match the number of an existing schema. Defaults to the
@@ -63,6 +70,7 @@ export type PostgresTarget = string | PostgresOptions | undefined;
 /** The validated options. */
 export interface PostgresSettings {
   readonly schema: string;
+  readonly application?: string | undefined;
   readonly shards: number | undefined;
   readonly leaseMs: number;
   readonly encryption?: EncryptionOptions | undefined;
@@ -81,8 +89,20 @@ export const SCHEMA_RULE: Rule = {
   expected: 'a name of at most 63 lowercase letters, digits, hyphens and underscores',
   accepts: (value) => typeof value === 'string' && /^(?!pg_)[a-z_][a-z0-9_-]{0,62}$/.test(value),
 };
+const APPLICATION_RULE: Rule = {
+  expected: 'a name that is not empty',
+  accepts: (value) => isWellFormedString(value) && value !== '',
+};
 
-const OWN_OPTIONS = ['connectionString', 'schema', 'shards', 'leaseMs', 'encryption', 'actorTable'];
+const OWN_OPTIONS = [
+  'connectionString',
+  'schema',
+  'application',
+  'shards',
+  'leaseMs',
+  'encryption',
+  'actorTable',
+];
 const CONNECTION_STRING = /^(postgres(ql)?:\/\/|socket:|\/)/;
 /** A password with an unescaped separator would be read as a host or a database, whose names appear in errors. */
 const MISPLACED_PASSWORD = /^\w+:\/\/[^/?#]*[/?#][^=]*@/;
@@ -96,6 +116,7 @@ export function postgresSettings(target: unknown): PostgresSettings {
   const options = (hasOptions ? target : { connectionString: target }) as PostgresOptions;
   const {
     schema = DEFAULT_SCHEMA,
+    application,
     shards,
     leaseMs = DEFAULT_LEASE_MS,
     encryption,
@@ -105,6 +126,7 @@ export function postgresSettings(target: unknown): PostgresSettings {
   // The `options` of a pool have a password that is not enumerable.
   const client = withVisibleKey('password' in options ? { ...others, password: options.password } : others);
   checkOption(SCHEMA_RULE, schema, 'postgres.schema');
+  checkOption(APPLICATION_RULE, application, 'postgres.application');
   checkOption(SHARDS_RULE, shards, 'postgres.shards');
   checkOption(milliseconds(100, 3_600_000), leaseMs, 'postgres.leaseMs');
   checkOption(flag, actorTable, 'postgres.actorTable');
@@ -113,7 +135,8 @@ export function postgresSettings(target: unknown): PostgresSettings {
   else checkNoIgnoredUrl(client);
   for (const [name, value] of Object.entries(client)) {
     // `pg` ignores unknown options, so a misspelled `schema` would select another system.
-    const meant = OWN_OPTIONS.includes(name) ? undefined : nearestName(name, OWN_OPTIONS);
+    const isKnown = OWN_OPTIONS.includes(name) || name === 'application_name';
+    const meant = isKnown ? undefined : nearestName(name, OWN_OPTIONS);
     if (meant !== undefined) throw badOption(`postgres.${name}`, `unknown option; did you mean ${meant}?`);
     if (!(name === 'password' && typeof value === 'function') && !isCloneable(value))
       throw badOption(
@@ -123,6 +146,7 @@ export function postgresSettings(target: unknown): PostgresSettings {
   }
   return {
     schema,
+    ...(application !== undefined && { application }),
     shards,
     leaseMs,
     encryption: checkedEncryption(encryption, 'postgres.encryption'),

@@ -5,13 +5,15 @@ import { startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { limitsOf } from '../../client/call-limits.ts';
 import type { MachinesModule } from '../../client/machines-module.ts';
 import { functionOf } from '../../logic/steps/definition.ts';
+import { SCHEDULE_MACHINE } from '../../messages/schedules.ts';
 import { executorOf } from '../../programs/shard-program.ts';
-import { actorSettings } from '../../settings.ts';
+import { actorSettings, retentionFor } from '../../settings.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
 import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
 import type { BackendOptions } from '../backend-options.ts';
 import type { Validator } from '../fleet/exchange/inbox-rows.ts';
 import { clientIdOf } from '../fleet/leases/plan.ts';
+import { defaultApplicationOf } from './application-name.ts';
 import type { MemberActors } from './member/member-program.ts';
 import { type PostgresSettings, postgresSettings, withVisibleKey } from './options.ts';
 import type { PostgresActorSystem } from './postgres-actor-system.ts';
@@ -37,10 +39,13 @@ export function startPostgres<Module>(
   for (const name of ['dataDir', 'journalBytesMax'] as const)
     if (host[name] !== undefined)
       throw new BadOptionError(name, host[name], 'no value, because `postgres` is set');
+  // The actors of any other machine may belong to an application that has shared the schema.
+  const retention = retentionFor([...Object.keys(module.machines), SCHEDULE_MACHINE], shards.retention ?? {});
   return openMember(
     settings,
     { host, system },
-    { ...shards, threads: shards.threads ?? 1, release: releaseOf(module) },
+    { ...shards, retention, threads: shards.threads ?? 1, release: releaseOf(module) },
+    { application: settings.application ?? defaultApplicationOf(module.url) },
   );
 }
 

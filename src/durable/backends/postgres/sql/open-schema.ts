@@ -5,6 +5,7 @@ import { enableActorTable } from '../actor-table/switch.ts';
 import { assertKeysFit, keySql } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
+import { checkApplication, claimSchema } from './application.ts';
 import type { Connection } from './connection.ts';
 import { connectionFor } from './connections.ts';
 import { explain } from './explain.ts';
@@ -23,12 +24,15 @@ export interface OpenOptions extends Partial<WaitOptions> {
   readonly mayAddKey?: boolean;
   /** Whether the caller is the client of an application, rather than an operator's command, which changes no version. */
   readonly excludesOldReleases?: boolean;
+  /** The application whose actors the caller will run. The schema must belong to it, or to none yet. */
+  readonly application?: string;
 }
 
 /**
  * Checks that a process can run on the schema, and returns its number of shards.
  * @param runsActors Whether to create the schema if it is missing, and to migrate it if it has an earlier version.
- * @throws PostgresError if the database, the schema or the keys cannot be used, or if an old release is running.
+ * @throws PostgresError if the database, the schema or the keys cannot be used, if an old release is running, or if the
+ * schema belongs to another application.
  * @throws BadOptionError if the schema has another number of shards than the settings.
  */
 export async function openSchema(
@@ -37,6 +41,7 @@ export async function openSchema(
   {
     mayAddKey = runsActors,
     excludesOldReleases = false,
+    application,
     warn = warningCallback(undefined),
     signal,
   }: OpenOptions = {},
@@ -46,9 +51,14 @@ export async function openSchema(
   const found = await findSchema(connection, settings);
   if (found === undefined && !runsActors) throw noSchemaError(settings);
   const shards = found ?? (await createSchema(connection, settings));
+  // Another application must not migrate the schema.
+  const isUnclaimed =
+    application !== undefined && !(await checkApplication(connection, settings.schema, application));
   await awaitOldMembers(connection, settings.schema, { warn, signal });
   if (runsActors) await migrateSchema(connection, settings);
   await assertKeysFit(connection, settings, mayAddKey);
+  // A process that cannot run must not take the schema.
+  if (isUnclaimed) await claimSchema(connection, settings.schema, application);
   if (excludesOldReleases) await excludeOldReleases(connection, settings.schema);
   // If this fails, the member warns and tries again.
   if (runsActors) await reviseSchema(connection, settings.schema);

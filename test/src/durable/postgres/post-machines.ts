@@ -1,0 +1,3 @@
+import { fromJob } from 'synod/actor';
+
+export const post = fromJob(() => {});
