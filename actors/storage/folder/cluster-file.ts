@@ -15,11 +15,13 @@ import { pathExists } from './files.ts';
  * - Only actor systems have the versions 11 to 15, which added the data of functions and queues.
  * - Version 17 changed the meaning of sessions, snapshot generations, run numbers, ballots and rosters, and added the
  *   record of an arriving snapshot and the checksums of a transaction's reads.
+ * - Version 18 added the date, the seed and the digest of the code to log entries, and the floor of positions after a restore.
+ *   Actor systems got Temporal values, the seeds of functions, the digests of inputs, and the name of a schema's application.
  */
-export const FORMAT_VERSION: number = 17;
+export const FORMAT_VERSION: number = 18;
 
 /** The readable versions above 8. They mean the same in a folder, a PostgreSQL schema and a backup. */
-export const SHARED_FORMATS: readonly number[] = [11, 12, 14, 15, FORMAT_VERSION];
+export const SHARED_FORMATS: readonly number[] = [11, 12, 14, 15, 17, FORMAT_VERSION];
 
 const FILE = 'cluster.json';
 

@@ -18,7 +18,7 @@ import { type Progress, throwIfAborted } from './progress.ts';
 /*
  * The backup file format. Each frame is a 4-byte little-endian length followed by that many bytes.
  *
- *   synod backup 17 | header, as JSON | chunk | chunk ... | 0 | SHA-256 of all preceding bytes (32 bytes)
+ *   synod backup 18 | header, as JSON | chunk | chunk ... | 0 | SHA-256 of all preceding bytes (32 bytes)
  *
  * The chunks are encoded with msgpack. For a cluster, they are the snapshot chunks that a node would send to a
  * lagging node. For an actor system without replication, they are pages of the journals of its threads.

@@ -47,7 +47,7 @@ describe('data folder', () => {
       const { checksum, ...content } = JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8'));
       expect(checksum).to.be.a('number');
       expect(content).to.deep.equal({
-        formatVersion: 17,
+        formatVersion: 18,
         cluster,
         ...IDENTITY,
         members: IDENTITY.nodes,
@@ -153,7 +153,7 @@ describe('data folder', () => {
     expect(opened.identity).to.deep.equal({ ...IDENTITY, cluster: 'old' });
   });
 
-  for (const formatVersion of [1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 14, 15])
+  for (const formatVersion of [1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 14, 15, 17])
     it(`raises format ${formatVersion} as soon as it has accepted the folder`, async () => {
       const lists = { members: IDENTITY.nodes, ran: [], lost: [] };
       writeCheckedJson(join(folder(), 'cluster.json'), {
@@ -165,7 +165,7 @@ describe('data folder', () => {
       await rejectionOf(openDataFolder(folder(), { ...IDENTITY, protocol: 'another' }));
       expect(readFolderFormat(folder())).to.equal(formatVersion);
       await using _opened = await openDataFolder(folder(), IDENTITY);
-      expect(readFolderFormat(folder())).to.equal(17);
+      expect(readFolderFormat(folder())).to.equal(18);
     });
 
   it('opens after an interrupted membership change, and lets the change be repeated', async () => {

@@ -346,7 +346,7 @@ describe('encryption on PostgreSQL', () => {
     expect((await synod('', 'backup', file)).stderr).to.contain('"k1", which is missing');
     expect((await synod({ keys: { k1 } }, 'backup', file)).status).to.equal(0);
     expect(readFileSync(file, 'latin1'))
-      .to.match(/^synod backup 17/)
+      .to.match(/^synod backup 18/)
       .and.not.to.contain(SECRET);
     await deployment[Symbol.asyncDispose]();
     deployment = new Deployment(server());

@@ -63,7 +63,7 @@ describe('a revision of the PostgreSQL schema', () => {
     const report = async () => (await workplace.run(['status', '--postgres', server().url])).stdout;
     expect(await report()).to.equal('schema 4, revision 0\n');
     await using system = await open();
-    expect(await report()).to.equal('schema 17, revision 6\n');
+    expect(await report()).to.equal('schema 18, revision 6\n');
     const { version } = await system.status();
     await until(async () => (await rowsOf('SELECT version FROM synod.processes'))[0]?.version === version);
   });
@@ -81,8 +81,8 @@ describe('a revision of the PostgreSQL schema', () => {
 
   it('is added later by a process that shares the shards with another', async () => {
     await server().query(`
-      INSERT INTO synod.releases VALUES ('other.17', 0, '{}');
-      INSERT INTO synod.members VALUES ('other', 'other.17', false, now() + interval '1 hour');
+      INSERT INTO synod.releases VALUES ('other.18', 0, '{}');
+      INSERT INTO synod.members VALUES ('other', 'other.18', false, now() + interval '1 hour');
       UPDATE synod.shards SET owner = 'other', token = 'other' WHERE shard = 0`);
     await using transaction = await server().connect();
     await transaction.query(`BEGIN; ${SEND}`);

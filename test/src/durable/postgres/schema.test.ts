@@ -11,9 +11,9 @@ describe('the PostgreSQL schema', () => {
     const sql = schemaSql('synod', 2).replaceAll(/^ *--.*\n/gm, '');
     const hash = createHash('sha256').update(sql.replaceAll(/\s+/g, ' ')).digest('hex').slice(0, 16);
     expect({ version: SCHEMA_VERSION, revision: SCHEMA_REVISION, hash }).to.deep.equal({
-      version: 17,
+      version: 18,
       revision: 6,
-      hash: '0513bd8506d3c6f5',
+      hash: '3a0a1bab53483c2f',
     });
   });
 });

@@ -521,7 +521,7 @@ describe("operations in the application's transactions", () => {
     expect(await kinds()).to.deep.equal([]);
 
     const lease = { isJoining: true, isLeaving: false, leaseMs: 60_000, surrendered: [], claims: [] };
-    const release = { id: 'first.17', machines: ['ledger'] };
+    const release = { id: 'first.18', machines: ['ledger'] };
     await new Promise((resolve) => database.renew({ member: 'late', release, ...lease }, resolve));
     expect(await kinds()).to.deep.equal(['start']);
   });

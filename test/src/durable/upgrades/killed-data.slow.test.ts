@@ -33,7 +33,7 @@ describe('the data of a release whose processes were all killed', () => {
 
   for (const { commit, work, storages } of RELEASES)
     for (const storage of storages)
-      it(`opens whole, and gets format 17: ${commit}, ${storage}`, async () => {
+      it(`opens whole, and gets format 18: ${commit}, ${storage}`, async () => {
         const folder = newPath();
         const dataDir = join(folder, storage);
         const keys = join(folder, `${storage}.keys`);
@@ -43,7 +43,7 @@ describe('the data of a release whose processes were all killed', () => {
         await worker.call('open', { ...optionsFor(storage, dataDir, server().url), retention: RETENTION });
         for (const { finish } of work) await finish(worker, keys);
         expect(worker.warnings).to.not.include('SYNOD_ACTOR_UNREADABLE');
-        expect(storage === 'postgres' ? await schemaVersion() : readFolderFormat(dataDir)).to.equal(17);
+        expect(storage === 'postgres' ? await schemaVersion() : readFolderFormat(dataDir)).to.equal(18);
       });
 
   for (const { commit, work, backups = [] } of RELEASES)

@@ -29,7 +29,7 @@ for (const kind of ['durable', 'raft'])
     const newPath = temporaryPaths();
     const fixture = new URL(`test/src/durable/upgrades/released-data/large-7-${kind}.br`, ROOT);
 
-    it('continues through events, evictions and a restart, in a folder of format 17', async () => {
+    it('continues through events, evictions and a restart, in a folder of format 18', async () => {
       const dataDir = newPath();
       unpackFolder(fixture, dataDir);
       const format = () => JSON.parse(readFileSync(join(dataDir, 'cluster.json'), 'utf8')).formatVersion;
@@ -40,7 +40,7 @@ for (const kind of ['durable', 'raft'])
           ? createActorSystem<Machines>({ ...OPTIONS, dataDir, replicate: { protocol: 'raft', nodes: 3 } })
           : createActorSystem<Machines>({ ...OPTIONS, dataDir }));
         await expectMessages(system, 'small', 1);
-        expect(format()).to.equal(17);
+        expect(format()).to.equal(18);
         for (const _ of ['before an eviction', 'after it']) {
           await expectMessages(system, 'large', count);
           for (const end = count + MESSAGES_PER_LOAD; count < end;)
@@ -63,6 +63,6 @@ for (const kind of ['durable', 'raft'])
       await using system = await createActorSystem<Machines>({ ...OPTIONS, dataDir });
       await expectMessages(system, 'large', STORED.backup);
       await system.backUp(file, PATIENT);
-      expect(signature()).to.equal('synod backup 17');
+      expect(signature()).to.equal('synod backup 18');
     });
   });

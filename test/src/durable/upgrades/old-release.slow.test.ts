@@ -87,7 +87,7 @@ describe('a live process of release 0.5.0', () => {
     const old = await open(previous(), options);
     await old.call('close');
     await client.call('connect', options);
-    expect((await rejectionOf(old.call('open', options))).message).to.include('has version 17');
+    expect((await rejectionOf(old.call('open', options))).message).to.include('has version 18');
     await server().query(`UPDATE ${options.postgres.schema}.settings SET version = 15`);
     await old.call('open', options);
     await until(() => client.warnings.includes(OLD_RELEASE));
@@ -110,11 +110,11 @@ describe('a live process of release 0.5.0', () => {
     await current.call('open', folder);
     await current.call('backUp', file);
     await current.call('close');
-    expect((await rejectionOf(old.call('open', folder))).message).to.include('format is 17');
+    expect((await rejectionOf(old.call('open', folder))).message).to.include('format is 18');
     expect(await codeOf(old.call('restore', { file, dataDir: newPath() }))).to.equal('SYNOD_BAD_BACKUP');
     await current.call('open', schema);
     for (const method of ['open', 'connect'] as const)
-      expect((await rejectionOf(old.call(method, schema))).message).to.include('has version 17');
+      expect((await rejectionOf(old.call(method, schema))).message).to.include('has version 18');
   });
 
   it('cannot open the folder or the backup of a cluster without actors once this release has opened it', async () => {
@@ -122,9 +122,9 @@ describe('a live process of release 0.5.0', () => {
     const old = spawn(previous());
     await old.call('openCluster', dataDir, file);
     await spawn(CURRENT).call('openCluster', dataDir, file);
-    expect((await rejectionOf(old.call('openCluster', dataDir, file))).message).to.include('format is 17');
+    expect((await rejectionOf(old.call('openCluster', dataDir, file))).message).to.include('format is 18');
     expect((await rejectionOf(old.call('restore', { file, dataDir: newPath() }))).message).to.include(
-      'format 17',
+      'format 18',
     );
   });
 

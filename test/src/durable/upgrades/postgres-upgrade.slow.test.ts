@@ -34,7 +34,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     }
     expect(await version()).to.equal(1);
     await restoreBackup({ file, postgres: postgres() });
-    expect(await version()).to.equal(17);
+    expect(await version()).to.equal(18);
   });
 
   it('succeeds in a process that waits for the migration of another, at any isolation level', async () => {
@@ -57,7 +57,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     expect(code).to.equal('SYNOD_POSTGRES_PRIVILEGE');
     expect(message).to.contain('synod postgres schema --migrate');
     await server().query(migrationSql('synod'));
-    expect(await version()).to.equal(17);
+    expect(await version()).to.equal(18);
     await open();
   });
 
@@ -66,7 +66,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
       const role = `sender${from}`;
       await server().query(`
         UPDATE synod.settings SET version = ${from};
-        INSERT INTO synod.members VALUES ('client.17', NULL, false, 'infinity');
+        INSERT INTO synod.members VALUES ('client.18', NULL, false, 'infinity');
         CREATE ROLE ${role};
         REVOKE EXECUTE ON FUNCTION synod.send FROM PUBLIC;
         GRANT EXECUTE ON FUNCTION synod.send TO ${role};
@@ -80,7 +80,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
       await sender.query('COMMIT');
       await sender.query(`${send(", 'key'")} ${send()}`);
       const { rows } = await server().query(
-        `CALL synod.exchange('client.17', '{}', '{}', '{0, 1}', NULL, NULL, 'knows times')`,
+        `CALL synod.exchange('client.18', '{}', '{}', '{0, 1}', NULL, NULL, 'knows times')`,
       );
       const kinds = JSON.parse(rows[0]!.inbox_rows).rows.map(({ kind }: { kind: string }) => kind);
       expect(kinds).to.deep.equal(['send', 'keyed', 'send']);
