@@ -2,8 +2,7 @@ import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import type { RandomStream } from '../support/random-stream.ts';
-// That module must take the real functions before they are wrapped.
-import './real-time.ts';
+import { noteOriginal, unwrapped } from './originals.ts';
 
 /*
  * Code that runs more than once, on several replicas or in a replay, must see the same times and random values each time.
@@ -21,8 +20,12 @@ export interface Ambient {
   readonly random?: RandomStream;
 }
 
-/** Returns the ambient of the running code, if it has one. */
-export type FindAmbient = () => Ambient | undefined;
+/** The global functions that an ambient controls. `Date`, `Temporal.Now` and `crypto` stand for several. */
+export type AmbientFunction =
+  'Date' | 'Temporal.Now' | 'performance.now' | 'process.hrtime' | 'Math.random' | 'crypto';
+
+/** Returns the ambient of the code that is calling a function, if it has one. */
+export type FindAmbient = (called: AmbientFunction) => Ambient | undefined;
 
 type AnyFunction = (...args: never[]) => unknown;
 
@@ -39,79 +42,115 @@ const ZONED_NOW = {
   plainTimeISO: (now) => now.toPlainTime(),
 } satisfies Record<string, (now: Temporal.ZonedDateTime) => unknown>;
 
-const sources: FindAmbient[] = [];
-const wrappedDates = new WeakSet<DateConstructor>();
-let current: Ambient | undefined;
-let isWrapped = false;
+interface Ambients {
+  readonly sources: FindAmbient[];
+  readonly wrappers: WeakSet<object>;
+  /** The wrapper of each `Date`. There is more than one if a test installs fake timers. */
+  readonly dates: WeakMap<DateConstructor, DateConstructor>;
+  current: Ambient | undefined;
+  /** The global functions as {@link wrapGlobals} has left them. */
+  wrapped: { readonly Date: unknown; readonly now: unknown; readonly random: unknown } | undefined;
+}
+
+/** All copies of this module share their state, or they would wrap each other's wrappers without end. */
+const AMBIENTS = Symbol.for('synod.ambients');
+const globals = globalThis as { [AMBIENTS]?: Ambients };
+globals[AMBIENTS] ??= {
+  sources: [],
+  wrappers: new WeakSet(),
+  dates: new WeakMap(),
+  current: undefined,
+  wrapped: undefined,
+};
+const ambients = globals[AMBIENTS];
 
 /** Calls `run` with an ambient, which ends when `run` returns. It takes precedence over all sources. */
 export function withAmbient<Result>(ambient: Ambient, run: () => Result): Result {
   wrapGlobals();
-  const outer = current;
-  current = ambient;
+  const outer = ambients.current;
+  ambients.current = ambient;
   try {
     return run();
   } finally {
-    current = outer;
+    ambients.current = outer;
   }
 }
 
-/** Adds a source of ambients for asynchronous code. It takes precedence over the sources that were added earlier. */
-export function addAmbientSource(find: FindAmbient): void {
+/**
+ * Adds a source of ambients for asynchronous code, and returns a function that removes it. The source takes precedence over
+ * those that were added earlier.
+ */
+export function addAmbientSource(find: FindAmbient): () => void {
+  const { sources } = ambients;
   sources.unshift(find);
+  return () => {
+    if (sources.includes(find)) sources.splice(sources.indexOf(find), 1);
+  };
 }
 
 /** Returns the ambient that {@link withAmbient} has set. */
 export function currentAmbient(): Ambient | undefined {
-  return current;
+  return ambients.current;
 }
 
 /**
  * Wraps the global functions, unless they are wrapped. Call this before a module loads that may keep references to them,
- * and before code runs that needs a source, because fake timers may have replaced `Date` since.
+ * and before code runs that needs a source, because a test may have installed or removed its fakes since.
  */
 export function wrapGlobals(): void {
-  if (!wrappedDates.has(Date)) wrapDate();
-  if (isWrapped) return;
-  isWrapped = true;
+  const { wrapped } = ambients;
+  if (wrapped?.Date === Date && wrapped.now === Date.now && wrapped.random === Math.random) return;
+  wrapDate();
   wrapTemporal();
   wrapMonotonicClocks();
   wrapRandom();
-  syncBuiltinESMExports();
+  // Another call would also export the fake timers of a test from `node:timers`, where they would outlast that test.
+  if (wrapped === undefined) syncBuiltinESMExports();
+  ambients.wrapped = { Date, now: Date.now, random: Math.random };
 }
 
 function ambientWith<Member extends keyof Ambient>(
   member: Member,
+  called: AmbientFunction,
 ): Pick<Required<Ambient>, Member> | undefined {
+  const { current, sources } = ambients;
   if (current?.[member] !== undefined) return current as Required<Ambient>;
   for (const find of sources) {
-    const ambient = find();
+    const ambient = find(called);
     if (ambient?.[member] !== undefined) return ambient as Required<Ambient>;
   }
   return undefined;
 }
 
-function timeMs(): number | undefined {
-  const ambient = ambientWith('timeMs');
+function timeMs(called: AmbientFunction): number | undefined {
+  const ambient = ambientWith('timeMs', called);
   return ambient && Math.floor(ambient.timeMs());
 }
 
 /** Replaces a method with one that returns the result of `virtual`, or the real result if that is undefined. */
 function wrap(owner: object, name: string, virtual: AnyFunction): void {
-  const original: AnyFunction = Reflect.get(owner, name);
+  const found: AnyFunction | undefined = Reflect.get(owner, name);
+  if (found === undefined || ambients.wrappers.has(found)) return;
+  // Jest gives each test file its own globals, but the same built-in modules.
+  const original = unwrapped(found);
   function wrapper(this: unknown, ...args: never[]): unknown {
     return virtual(...args) ?? original.apply(this, args);
   }
+  noteOriginal(wrapper, original);
+  ambients.wrappers.add(wrapper);
   Reflect.set(owner, name, Object.assign(wrapper, original));
 }
 
 function wrapDate(): void {
-  const original = Date;
-  wrap(original, 'now', timeMs);
+  wrap(Date, 'now', () => timeMs('Date'));
+  if (!ambients.wrappers.has(Date)) globalThis.Date = ambients.dates.getOrInsertComputed(Date, wrapperOfDate);
+}
+
+function wrapperOfDate(original: DateConstructor): DateConstructor {
   const wrapper: DateConstructor = new Proxy(original, {
     apply: () => new wrapper().toString(),
     construct(target, values, newTarget) {
-      const nowMs = values.length === 0 ? timeMs() : undefined;
+      const nowMs = values.length === 0 ? timeMs('Date') : undefined;
       return Reflect.construct(
         target,
         nowMs === undefined ? values : [nowMs],
@@ -120,16 +159,16 @@ function wrapDate(): void {
     },
   });
   // Some libraries recognize a date by its constructor.
-  if (original.prototype.constructor === original) Reflect.set(original.prototype, 'constructor', wrapper);
-  wrappedDates.add(wrapper);
-  globalThis.Date = wrapper;
+  if (original.prototype?.constructor === original) Reflect.set(original.prototype, 'constructor', wrapper);
+  ambients.wrappers.add(wrapper);
+  return wrapper;
 }
 
 function wrapTemporal(): void {
   // Not every runtime has Temporal.
   if (globalThis.Temporal === undefined) return;
   const instant = (): Temporal.Instant | undefined => {
-    const nowMs = timeMs();
+    const nowMs = timeMs('Temporal.Now');
     return nowMs === undefined ? undefined : Temporal.Instant.fromEpochMilliseconds(nowMs);
   };
   wrap(Temporal.Now, 'instant', instant);
@@ -142,10 +181,10 @@ function wrapTemporal(): void {
 
 function wrapMonotonicClocks(): void {
   const nanoseconds = (): bigint | undefined => {
-    const ambient = ambientWith('monotonicMs');
+    const ambient = ambientWith('monotonicMs', 'process.hrtime');
     return ambient && BigInt(Math.round(ambient.monotonicMs() * 1000)) * 1000n;
   };
-  wrap(performance, 'now', () => ambientWith('monotonicMs')?.monotonicMs());
+  wrap(performance, 'now', () => ambientWith('monotonicMs', 'performance.now')?.monotonicMs());
   wrap(process, 'hrtime', ([seconds, rest]: readonly [number, number] = [0, 0]) => {
     const nowNs = nanoseconds();
     if (nowNs === undefined) return undefined;
@@ -157,15 +196,18 @@ function wrapMonotonicClocks(): void {
 
 /** The real functions of `crypto` run first, so that they reject invalid arguments. */
 function wrapRandom(): void {
-  const stream = (): RandomStream | undefined => ambientWith('random')?.random;
-  const { randomBytes, randomInt } = nodeCrypto;
-  const getRandomValues = crypto.getRandomValues.bind(crypto) as (view: ArrayBufferView) => ArrayBufferView;
+  const stream = (): RandomStream | undefined => ambientWith('random', 'crypto')?.random;
+  const randomBytes = unwrapped(nodeCrypto.randomBytes);
+  const randomInt = unwrapped(nodeCrypto.randomInt);
+  const getRandomValues = unwrapped(crypto.getRandomValues).bind(crypto) as (
+    view: ArrayBufferView,
+  ) => ArrayBufferView;
   const seeded = (view: ArrayBufferView): ArrayBufferView => {
     if (view.byteLength <= SEEDED_BYTES_MAX)
       stream()?.fill(new Uint8Array(view.buffer, view.byteOffset, view.byteLength));
     return view;
   };
-  wrap(Math, 'random', () => stream()?.fraction());
+  wrap(Math, 'random', () => ambientWith('random', 'Math.random')?.random.fraction());
   for (const owner of [crypto, nodeCrypto]) wrap(owner, 'randomUUID', () => stream()?.uuid());
   wrap(nodeCrypto, 'randomUUIDv7', () => stream()?.timeOrderedUuid(Date.now()));
   // The function of `node:crypto` with this name calls the global one.

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Worker } from 'node:worker_threads';
 import type { Clock } from '../core/world.ts';
+import { unwrapped } from './originals.ts';
 import { monotonicNs, nextTick, startImmediate, startTimer, wallClockMs } from './real-timers.ts';
 
 /*
@@ -11,10 +12,10 @@ import { monotonicNs, nextTick, startImmediate, startTimer, wallClockMs } from '
 /** A pid alone recurs in every container. The threads of a process share the time of its start. */
 export const PROCESS_ID: string = `${process.pid} ${performance.timeOrigin}`;
 
-// `ambient.ts` replaces these functions later.
-const threadMs = performance.now.bind(performance);
-const getRandomValues = crypto.getRandomValues.bind(crypto);
-const randomUUID = crypto.randomUUID.bind(crypto);
+// `ambient.ts` wraps these functions.
+const threadMs = unwrapped(performance.now).bind(performance);
+const getRandomValues = unwrapped(crypto.getRandomValues).bind(crypto);
+const randomUUID = unwrapped(crypto.randomUUID).bind(crypto);
 
 /** Longer delays overflow `setTimeout`, which then fires immediately. */
 const DELAY_MS_MAX = 2 ** 31 - 1;

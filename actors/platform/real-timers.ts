@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { runInNewContext, runInThisContext } from 'node:vm';
 import { MessageChannel } from 'node:worker_threads';
 import type { Cancel } from '../core/world.ts';
+import { unwrapped } from './originals.ts';
 
 /*
  * The timers of Node.js, unaffected by a test's fake timers. Calls would otherwise wait for a clock that
@@ -32,7 +33,7 @@ const setImmediate = originalOf(timers, 'setImmediate');
 const isMock = (timer: object): boolean => !(promisify.custom in timer);
 
 /** `process.hrtime.bigint`. */
-export const monotonicNs: () => bigint = originalOf(mainGlobal.process, 'hrtime').bigint;
+export const monotonicNs: () => bigint = unwrapped(originalOf(mainGlobal.process, 'hrtime').bigint);
 
 /** `process.nextTick`. */
 export const nextTick: (run: () => void) => void = originalOf(mainGlobal.process, 'nextTick');
@@ -42,7 +43,7 @@ export const microtask: (run: () => void) => void = originalOf(mainGlobal, 'queu
 
 /** `Date.now`. `node:test` marks its mock with `isMock`, and a new context has a `Date` of its own. */
 export const wallClockMs: () => number =
-  'isMock' in mainGlobal.Date ? runInNewContext('Date.now') : originalOf(mainGlobal, 'Date').now;
+  'isMock' in mainGlobal.Date ? runInNewContext('Date.now') : unwrapped(originalOf(mainGlobal, 'Date').now);
 
 /** Runs a callback in the next turn of the event loop. */
 export const startImmediate: (run: () => void) => void = isMock(setImmediate) ? postToSelf : setImmediate;

@@ -1,6 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { TraceContext } from '../../support/tracing/span-context.ts';
 import type { RemoteActor } from '../logic/remote-actor.ts';
+import type { Origin } from '../logic/steps/time/body-ambient.ts';
 import type { KeyHistory } from '../logic/steps/work/step-keys.ts';
 import type { Encoded } from '../messages/format.ts';
 
@@ -90,6 +91,8 @@ export interface SavedMachine {
   readonly signature?: string | undefined;
   /** Set for some functions. See `StepKeys`. */
   readonly keyHistory?: KeyHistory;
+  /** Set for a function that has read a clock or drawn a random value between its steps. */
+  readonly origin?: Origin;
   /** When each active state was entered, in the order of `activeStatesOf`. Older snapshots lack it. */
   readonly entered?: readonly number[];
   /** What each active state declared, in the same order. See `Declaration`. */

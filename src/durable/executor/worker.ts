@@ -1,6 +1,7 @@
 import type { LoadWorker, WorkerContext } from '../../../actors/core/worker.ts';
 import { SharedTime } from '../../../actors/hosts/hosted/shared-time.ts';
 import { ChannelPrograms } from '../../../actors/hosts/hosted/worker-channels.ts';
+import { wrapGlobals } from '../../../actors/platform/ambient.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import {
   type ApplicationReference,
@@ -35,6 +36,8 @@ export const worker: LoadWorker = async (context, options) => {
   // This comes first, because it also aborts the calls of the thread that this one replaces.
   const port = callerChannel && (await connectToCaller(callerChannel, context.name!));
   await prepareThreadSdk();
+  // The machines and their libraries may keep references to the global functions.
+  wrapGlobals();
   const module = await loadCode(source);
   const caller = port && new CallerLink(callerChannel, port, { ...module, settings, warn: context.warn! });
   const loaded = { ...module, services: caller?.services };

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { AnyActorRef } from 'xstate';
+import type { Ambient } from '../../../actors/platform/ambient.ts';
 import type { ActorKey } from '../messages/addresses.ts';
 
 /** Says for whom the running code works. Promises, timers and I/O inherit it. */
@@ -11,7 +12,11 @@ export interface Scope {
   /** The part of a durable function, if the code belongs to one. */
   readonly part?: 'body' | 'step' | undefined;
   /** Set in the body of a function. */
-  readonly execution?: { readonly isReplaying: boolean; readonly isCancelled: boolean };
+  readonly execution?: {
+    readonly isReplaying: boolean;
+    readonly isCancelled: boolean;
+    readonly ambient: Ambient | undefined;
+  };
   /** The step or the promise, on its executor. */
   readonly child?: AnyActorRef;
   /** Set in a service. Says that the call waits for something that a drain holds back. */

@@ -1,5 +1,5 @@
 import { type AsyncHook, createHook, executionAsyncResource } from 'node:async_hooks';
-import { virtualDate } from '../../../actors/support/virtual-date.ts';
+import { type Ambient, addAmbientSource, wrapGlobals } from '../../../actors/platform/ambient.ts';
 import { scope as actorScope } from '../logic/scope.ts';
 import { CALL_CONTEXT } from '../logic/steps/scope.ts';
 import { notePromise, noteResolution } from './cancelled-branches.ts';
@@ -9,12 +9,12 @@ import { Task } from './task.ts';
 /*
  * Machine code shares its thread with the test and with other systems. A scope marks the code that one system
  * has started, directly or through promises, timers and I/O. `AsyncLocalStorage` could follow that code too,
- * but cannot replace `Date` when the code resumes.
+ * but does not report when the code resumes.
  */
 
 /** The machine code of one test system. */
 export interface Scope {
-  /** Returns the time that `Date` reports in this scope. */
+  /** Returns the time that `Date` and `Temporal.Now` report in this scope. */
   now(): number;
   /** Called with every async resource of the thread, except promises. `task` is set if this scope created it. */
   noteResource(type: string, resource: object, task: Task | undefined): void;
@@ -30,8 +30,6 @@ interface Owner {
 interface Frame {
   readonly owner: Owner | undefined;
   readonly isStarting: boolean;
-  /** The `Date` to restore when the frame ends. */
-  readonly date: DateConstructor;
 }
 
 const openScopes = new Set<Scope>();
@@ -40,13 +38,17 @@ const owners = new WeakMap<object, Owner>();
 const callContexts = new WeakSet<object>();
 /** The tasks that have not settled, by `promiseId`. */
 const unsettled = new Map<number, Task>();
-/** The virtual counterpart of each `Date`. There is more than one if the test installs fake timers. */
-const virtualDates = new WeakMap<DateConstructor, DateConstructor>();
-const originalDates = new WeakMap<DateConstructor, DateConstructor>();
 const frames: Frame[] = [];
 let current: Owner | undefined;
 /** Whether the synchronous part of the current task is running. */
 let isStarting = false;
+
+const VIRTUAL_TIME: Ambient = { timeMs: () => current!.scope.now() + current!.task.skewMs };
+
+// The body of a function has a time of its own.
+addAmbientSource(() => actorScope.getStore()?.execution?.ambient ?? (current && VIRTUAL_TIME));
+// The modules that a test imports next may keep references to the global functions.
+wrapGlobals();
 
 const hook: AsyncHook = createHook({
   init(id, type, _trigger, resource) {
@@ -75,7 +77,7 @@ const hook: AsyncHook = createHook({
   },
   before() {
     const resource = executionAsyncResource();
-    if (callContexts.has(resource)) frames.push({ owner: current, isStarting, date: globalThis.Date });
+    if (callContexts.has(resource)) frames.push({ owner: current, isStarting });
     else enter(owners.get(resource));
   },
   after: leave,
@@ -154,32 +156,15 @@ function switchTo(owner: Owner | undefined): void {
 }
 
 function enter(owner: Owner | undefined): void {
-  const date = globalThis.Date;
-  frames.push({ owner: current, isStarting, date });
+  frames.push({ owner: current, isStarting });
   isStarting = false;
   if (owner === current) return;
   switchTo(owner);
-  const original = originalDates.get(date) ?? date;
-  globalThis.Date = owner === undefined ? original : virtualDateOf(original);
+  if (owner !== undefined) wrapGlobals();
 }
 
 function leave(): void {
   const frame = frames.pop();
   isStarting = frame?.isStarting ?? false;
-  // Leave `Date` alone unless `enter` changed it, because the test may have installed fake timers since.
-  if (frame === undefined || frame.owner === current) return;
-  switchTo(frame.owner);
-  globalThis.Date = frame.date;
-}
-
-/** Returns a `Date` that reads the time of the current scope. */
-function virtualDateOf(original: DateConstructor): DateConstructor {
-  const known = virtualDates.get(original);
-  if (known !== undefined) return known;
-  const now = (): number =>
-    current === undefined ? original.now() : current.scope.now() + current.task.skewMs;
-  const virtual = virtualDate(original, now);
-  virtualDates.set(original, virtual);
-  originalDates.set(virtual, original);
-  return virtual;
+  if (frame !== undefined && frame.owner !== current) switchTo(frame.owner);
 }

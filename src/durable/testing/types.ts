@@ -69,7 +69,7 @@ export interface TestControls {
   /**
    * Returns the virtual time in milliseconds since 1970, which is also what `Date.now()` returns in a machine.
    *
-   * A reference to `Date` or `Date.now` that your code has saved earlier, as at the top of a module, returns real time.
+   * `Temporal.Now` follows it too. A reference to `Date.now` that a module has saved before `synod/testing` was imported returns real time.
    */
   now(): number;
 

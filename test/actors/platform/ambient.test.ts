@@ -1,8 +1,10 @@
 import { getRandomValues, randomBytes, randomInt, randomUUID, randomUUIDv7 } from 'node:crypto';
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import { withAmbient } from '../../../actors/platform/ambient.ts';
 import { freshId, realClock, timeMs } from '../../../actors/platform/real-time.ts';
 import { RandomStream } from '../../../actors/support/random-stream.ts';
+import { moduleBeside } from '../../files.ts';
 
 const TIME_MS = Date.UTC(2020, 1, 3, 4, 5, 6, 7);
 
@@ -58,6 +60,31 @@ describe('an ambient', () => {
     const pool = () => withAmbient(ambientOf('seed'), () => crypto.getRandomValues(new Uint8Array(256)));
     expect(pool()).to.not.deep.equal(pool());
     expect(() => withAmbient(ambientOf('seed'), () => randomInt(5, 5))).to.throw(RangeError);
+  });
+
+  it('takes precedence over fake timers, and works after they are removed', () => {
+    const read = () => withAmbient(ambientOf('seed'), () => [Date.now(), new Date()]);
+    read();
+    mock.timers.enable({ apis: ['Date'], now: 5 });
+    try {
+      expect(read()).to.deep.equal([TIME_MS, new Date(TIME_MS)]);
+      expect([Date.now(), new Date()]).to.deep.equal([5, new Date(5)]);
+    } finally {
+      mock.timers.reset();
+    }
+    expect(read()).to.deep.equal([TIME_MS, new Date(TIME_MS)]);
+    expect(Date.now()).to.be.above(TIME_MS);
+  });
+
+  it('is shared with copies of the modules that load later', async () => {
+    const wrappedDate = withAmbient({}, () => Date);
+    const copyOf = (name: string) =>
+      import(`${moduleBeside(`../../../actors/platform/${name}`, import.meta.url)}?copy`);
+    const [ambient, realTime] = [await copyOf('ambient'), await copyOf('real-time')];
+    expect(ambient.withAmbient(ambientOf('seed'), () => Date.now())).to.equal(TIME_MS);
+    expect(withAmbient({}, () => Date)).to.equal(wrappedDate);
+    const id = () => withAmbient(ambientOf('seed'), realTime.freshId);
+    expect(id()).to.not.equal(id());
   });
 
   it('does not affect the runtime, or other dates', () => {

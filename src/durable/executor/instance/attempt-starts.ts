@@ -17,6 +17,8 @@ export interface StartReporter {
 interface Starting {
   readonly attempt: number;
   readonly callbacks: (() => void)[];
+  /** The number of values that functions had seen before the start. They are stored with it. */
+  readonly values: number;
 }
 
 /** The executor's copy of the `StartRecord`s of one activation. Children are identified by their numbers. */
@@ -28,6 +30,9 @@ export class AttemptStarts {
   /** The attempts that wait for their record to be stored, and those of them that have yet to be reported. */
   readonly #starting = new Map<number, Starting>();
   readonly #unreported = new Set<number>();
+  /** How many times and random values the actor's functions have seen, and how many of them are known to be stored. */
+  #values = 0;
+  #storedValues = 0;
 
   constructor(
     key: ActorKey,
@@ -43,6 +48,15 @@ export class AttemptStarts {
 
   get hasStarting(): boolean {
     return this.#starting.size > 0;
+  }
+
+  /** See `AttemptHost.hasUnstoredValues`. */
+  get hasUnstoredValues(): boolean {
+    return this.#storedValues < this.#values;
+  }
+
+  noteValue(): void {
+    this.#values += 1;
   }
 
   isStarting(child: number): boolean {
@@ -81,7 +95,7 @@ export class AttemptStarts {
 
   /** See `AttemptHost.storeStart`. */
   storeStart(child: number, attempt: number, start: () => void): Cancel {
-    this.#starting.set(child, { attempt, callbacks: [start] });
+    this.#starting.set(child, { attempt, callbacks: [start], values: this.#values });
     this.#unreported.add(child);
     return () => {
       this.#starting.delete(child);
@@ -108,6 +122,7 @@ export class AttemptStarts {
   noteStored(child: number): void {
     const starting = this.#starting.get(child);
     this.#starting.delete(child);
+    this.#storedValues = Math.max(this.#storedValues, starting?.values ?? 0);
     for (const run of starting?.callbacks ?? []) run();
   }
 

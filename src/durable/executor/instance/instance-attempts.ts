@@ -185,6 +185,10 @@ export class InstanceAttempts implements DurableAttemptHost {
     return interruptions;
   }
 
+  get hasUnstoredValues(): boolean {
+    return this.#options.starts?.hasUnstoredValues === true;
+  }
+
   noteStart(child: AnyActorRef, attempt: number): void {
     this.#options.starts?.noteStart(this.#family.numberOf(child), attempt);
   }

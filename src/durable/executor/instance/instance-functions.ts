@@ -12,6 +12,7 @@ import { type ActorKey, type ChildPath, hasNamedKeys } from '../../messages/addr
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { Addresses } from './addresses.ts';
+import type { AttemptStarts } from './attempt-starts.ts';
 import type { ChildNumbers } from './child-numbers.ts';
 import type { Family } from './family.ts';
 
@@ -49,6 +50,8 @@ export interface InstanceFunctionsOptions
   /** Absent where no value is stored. */
   readonly data?: UserData;
   readonly space?: Space;
+  /** Absent where no attempt runs. */
+  readonly starts?: AttemptStarts;
   exportNameOf?(machine: AnyStateMachine): string | undefined;
   deadLetter?(path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
   /** See {@link StepsHost.beginAdapting}. Returns the reason if the code must not run. */
@@ -188,6 +191,10 @@ export class InstanceFunctions implements StepsHost {
     if (typeof value === 'string') return Buffer.byteLength(value) + SCALAR_BYTES;
     if (typeof value !== 'object' && typeof value !== 'bigint') return SCALAR_BYTES;
     return this.#options.data?.tryPack(value, Number.POSITIVE_INFINITY)?.byteLength ?? 0;
+  }
+
+  storeBeforeAttempts(): void {
+    this.#options.starts?.noteValue();
   }
 
   afterJobs(run: () => void): void {

@@ -96,7 +96,7 @@ export function saveActor(
   const { status, value, context, output, machine } = snapshot;
   const error = status === 'error' ? childInfo.redact(snapshot.error) : snapshot.error;
   const children = saveChildren(actor, listingOf(actor, snapshot), childInfo, last);
-  const { keyHistory } = snapshot as FunctionSnapshot;
+  const { keyHistory, origin } = snapshot as FunctionSnapshot;
   const guards = providedGuards.get(machine);
   return Object.assign(
     { status, value, context, output, error, children, historyValue: saveHistory(snapshot) },
@@ -104,6 +104,7 @@ export function saveActor(
     guards && { providedGuards: guards },
     functionOf(machine) && { isFunction: true, signature: (snapshot as FunctionSnapshot).signature },
     keyHistory && { keyHistory },
+    origin && { origin },
     !isEmpty(wrapper) && { wrapper },
   ) as SavedMachine;
 }

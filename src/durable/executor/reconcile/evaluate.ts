@@ -1,5 +1,5 @@
+import { withAmbient } from '../../../../actors/platform/ambient.ts';
 import { isObject } from '../../../../actors/support/realms.ts';
-import { virtualDate } from '../../../../actors/support/virtual-date.ts';
 import { UnsafeEditError } from '../../logic/errors.ts';
 import { describeThrown } from '../../logic/thrown.ts';
 
@@ -61,15 +61,9 @@ export function withoutProperties(context: unknown, keys: readonly string[]): un
 }
 
 /**
- * Calls `run` while `Date` reports `timeMs` as the current time. A delay that computes the time left until a
+ * Calls `run` while `Date` and `Temporal.Now` report `timeMs` as the current time. A delay that computes the time left until a
  * deadline would otherwise lose the time that has passed twice.
  */
 export function asOf<Result>(timeMs: number, run: () => Result): Result {
-  const original = globalThis.Date;
-  globalThis.Date = virtualDate(original, () => timeMs);
-  try {
-    return run();
-  } finally {
-    globalThis.Date = original;
-  }
+  return withAmbient({ timeMs: () => timeMs }, run);
 }

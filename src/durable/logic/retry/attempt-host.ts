@@ -95,6 +95,8 @@ export interface AttemptHost {
    * the host lets the attempt wait, and fails the actor.
    */
   countInterruptions(actor: AnyActorRef, attempt: DueAttempt): number;
+  /** Whether a function has seen a time or a random value that a crash could still change. Attempts then need {@link storeStart}. */
+  readonly hasUnstoredValues: boolean;
   /** Notes that the code of an attempt runs now. */
   noteStart(actor: AnyActorRef, attempt: number): void;
   /** Calls `start` once the attempt is stored as started. The returned function takes that back, unless it is too late. */

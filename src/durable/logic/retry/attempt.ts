@@ -223,7 +223,7 @@ export class Attempt {
 
   #run(): void {
     const { host, scope, number, policy } = this.#options;
-    if (Number.isFinite(policy.interruptionsMax))
+    if (Number.isFinite(policy.interruptionsMax) || host.hasUnstoredValues)
       this.#cancelStart = host.storeStart(scope.self, number, () => this.#start());
     else host.noteStart(scope.self, number);
     if (this.#cancelStart === undefined) this.#start();

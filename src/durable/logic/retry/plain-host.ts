@@ -29,6 +29,7 @@ const ownLimits = (ticket: Ticket): SemaphoreLimits => ticket;
 
 /** Runs the attempts of one `withRetry` logic under XState's own `createActor`. */
 export class PlainHost implements AttemptHost {
+  readonly hasUnstoredValues = false;
   readonly #semaphores = new Map<string | undefined, LocalSemaphore>();
   #total: LocalSemaphore | undefined;
   /** The number of semaphores at which to remove the idle ones. Timers for that would keep the process alive. */

@@ -34,6 +34,7 @@ import { BadStepError, DroppedWorkError } from './scope.ts';
 import type { Result } from './step-log.ts';
 import { StepLog } from './step-log.ts';
 import { StepRegistrar } from './step-registrar.ts';
+import { type Origin, RunOrigin } from './time/body-ambient.ts';
 import type { Steps, StepsContext } from './types.ts';
 import { UnreceivedEvents } from './unreceived-events.ts';
 import { Callees } from './work/callees.ts';
@@ -72,7 +73,7 @@ const DRIVER = Symbol.for('synod.stepsRun');
 /** Identifies the code that has last run a function. Older snapshots lack the signature. */
 type CodeLabel = { readonly [Key in 'version' | 'signature']?: FunctionCode[Key] | undefined };
 export type FunctionSnapshot = AnyMachineSnapshot &
-  CodeLabel & { readonly keyHistory?: KeyHistory | undefined };
+  CodeLabel & { readonly keyHistory?: KeyHistory | undefined; readonly origin?: Origin | undefined };
 
 export function codeLabelOf({ version, signature }: CodeLabel): CodeLabel {
   return { version, signature };
@@ -111,15 +112,18 @@ export class Driver implements HostedDriver {
     const gate = gates.get(system);
     const host = gate?.functions ?? PLAIN_HOST;
     const reference = gate?.addressOf(self) ?? (parentOf(self) ? self : referenceOf(self));
+    const origin = new RunOrigin(snapshot.origin, self, host);
     const environment: Environment = {
       definition,
+      origin,
       isRetried: host.retry !== undefined,
       key: host.key,
       input: context.input,
       services: new ServiceUse(definition.services ?? host.services),
       self: reference as Steps['self'],
       actorOf: (machine, id) => actorOf(self, machine, id),
-      copy: (value, subject, isResult) => host.copy(value, subject, isResult),
+      // A codec may draw random values.
+      copy: (value, subject, isResult) => origin.hide(() => host.copy(value, subject, isResult)),
     };
     const children = new StepChildren(snapshot.children as Record<string, AnyActorRef>, scope, host);
     const log = new StepLog(context, (child) => children.stop(child));
@@ -267,6 +271,7 @@ export class Driver implements HostedDriver {
       version: this.#environment.definition.version,
       signature: this.#environment.definition.signature,
       ...(this.#keys.history && { keyHistory: this.#keys.history }),
+      ...(this.#environment.origin.stored && { origin: this.#environment.origin.stored }),
       value: this.#progress.currentName ?? snapshot.value,
       context: {
         input: this.#environment.input,

@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { type Ambient, wrapGlobals } from '../../../../actors/platform/ambient.ts';
 import { countUpTo } from '../../../../actors/support/binary-search.ts';
 import { CancelledError } from '../actor-errors.ts';
 import { CallPromise } from '../call-promise.ts';
@@ -13,6 +14,7 @@ import { BadStepError, captureContext, DroppedWorkError } from './scope.ts';
 import { keyOf, type Result, type StepLog } from './step-log.ts';
 import type { LoggedStep } from './step-states.ts';
 import { hasResult, isOpen } from './step-states.ts';
+import { BodyAmbient, type RunOrigin } from './time/body-ambient.ts';
 import type { NameOptions, StepName, Steps, StoredAnswer } from './types.ts';
 import { Namesakes } from './work/namesakes.ts';
 import type { ServiceUse } from './work/service-use.ts';
@@ -23,6 +25,7 @@ export interface Environment
     Pick<StepsHost, 'key' | 'copy'> {
   readonly definition: StepsDefinition;
   readonly services: ServiceUse;
+  readonly origin: RunOrigin;
   /** Whether an operator's retry has loaded the actor. */
   readonly isRetried: boolean;
 }
@@ -87,6 +90,7 @@ export class Execution {
   handled: { readonly failed: StepName; readonly later: StepName; readonly turn: number } | undefined;
   readonly #environment: Environment;
   readonly #scope: Scope;
+  readonly #ambient: BodyAmbient;
   readonly #log: StepLog;
   readonly #onStray: () => void;
   readonly #counts = new Map<string, number>();
@@ -111,6 +115,7 @@ export class Execution {
     this.#log = log;
     this.#onStray = onStray;
     this.#scope = { key: environment.key, part: 'body', execution: this };
+    this.#ambient = new BodyAmbient(environment.origin, log);
     this.isReplaying = log.size > 0;
     this.#hasNewPath = environment.isRetried && !wasCutShort(log);
     this.ahead = log.requiredKeys();
@@ -143,6 +148,11 @@ export class Execution {
     return this.cancelledTurn <= this.turn;
   }
 
+  /** The timers and the I/O that a library has started in the body keep the real clocks. */
+  get ambient(): Ambient | undefined {
+    return this.#isAwake ? this.#ambient.visible : undefined;
+  }
+
   /** Whether the function has yet to ask for a stored step, or to receive a stored result. */
   get isBehind(): boolean {
     return this.ahead.size > 0 || this.#ready.length > 0;
@@ -165,6 +175,7 @@ export class Execution {
    * @param hidden The keys of results that the function never receives.
    */
   *catchUp(hidden?: ReadonlySet<string>): Generator<void, void> {
+    wrapGlobals();
     this.#isAwake = true;
     if (!this.hasStarted) yield this.#start();
     while (this.end === undefined && this.#passResult(hidden)) yield;
@@ -273,6 +284,7 @@ export class Execution {
     const call = this.#nextReady();
     if (call === undefined || this.insertions.holdsBack(call)) return false;
     const isCancelled = ({ key }: Call): boolean => this.#log.stepOf(key).status === 'cancelled';
+    this.#ambient.noteResult(this.#log.stepOf(call.key));
     this.#pass(call);
     if (!isCancelled(call)) return true;
     // No code of the function runs until all pending calls have been rejected, and its signal has been aborted.

@@ -43,7 +43,8 @@ type Accepted<Event> = unknown extends Event
  * from a state. `snapshot.value` is the name of its oldest unfinished step, and its result is the actor's output.
  *
  * After a restart or an eviction, the function runs again from its start, and its completed steps resolve with their stored
- * results. All side effects, and all that depends on the time or on chance, must therefore be inside a `step`.
+ * results. All side effects, and all reads of changing data, must therefore be inside a `step`. Between steps, the clocks show
+ * the time of the last result, and `Math.random` and `crypto.randomUUID` return the same values in every replay.
  *
  * Awaiting a promise that is not Synod's, such as a timer, outside a step fails the actor with `SYNOD_BAD_STEP`. While a
  * step or a wait is pending, Synod notices such a promise only when it settles. If the function ends first, the steps
@@ -126,7 +127,7 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
       };
     },
     restoreSnapshot(saved: FunctionSnapshot, scope: AnyActorScope) {
-      const { value, context, version, signature, keyHistory } = saved;
+      const { value, context, version, signature, keyHistory, origin } = saved;
       const stored = Object.entries(saved.children as Record<string, { src: unknown; snapshot: never }>);
       const actors = Object.fromEntries(stored.filter(([, { src }]) => src !== 'step'));
       const restored = restoreSnapshot(
@@ -143,6 +144,7 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
         context,
         ...codeLabelOf({ version, signature }),
         ...(keyHistory && { keyHistory }),
+        ...(origin && { origin }),
       });
     },
     resolveState: (state: object) => ({ ...blank, ...state }),

@@ -77,6 +77,8 @@ export interface StepsHost {
   failForResult(child: AnyActorRef | undefined, error: Error): void;
   /** Returns the stored size of a copy. */
   sizeOf(value: unknown): number;
+  /** Makes the actor's next attempts wait until the current macrostep is stored, because its repetition would see other values. */
+  storeBeforeAttempts(): void;
   /** Calls `run` once all promise jobs have run. In an actor system, that is still part of the current macrostep. */
   afterJobs(run: () => void): void;
   /** Returns the name of the function in limits and reports. */

@@ -29,6 +29,7 @@ export const PLAIN_HOST: StepsHost = {
   copyThrown: (thrown) => thrown,
   failForResult: ignore,
   sizeOf: () => 0,
+  storeBeforeAttempts: ignore,
   afterJobs: (run) => void jobsAndTicks().then(run),
   nameOf: () => '',
   deadLetter: ignore,

@@ -248,7 +248,7 @@ export class Progress {
     for (const { insertedAtOrder, order, ...step } of inserted)
       this.#log.set(
         keyOf(step),
-        order === undefined || step.status === 'running' ? step : { ...step, order },
+        order === undefined || step.status === 'running' ? step : { ...step, order, wasInserted: true },
       );
   }
 }

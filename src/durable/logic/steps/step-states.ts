@@ -26,7 +26,8 @@ type Without<Name extends keyof StoredStep> = { readonly [Absent in Name]?: neve
 
 type AttemptField = 'idempotencyKey' | 'keyDigest' | 'attempts' | 'interruptions' | 'lastError';
 type CalleeField = 'callee' | 'kept' | 'isHandled';
-type DeployField = 'codeDigest' | 'dataDigest' | 'namesakes' | 'insertedAtOrder' | 'isDetached' | 'isAhead';
+type DeployField =
+  'codeDigest' | 'dataDigest' | 'namesakes' | 'insertedAtOrder' | 'wasInserted' | 'isDetached' | 'isAhead';
 
 /** Runs the user's code in attempts. */
 interface CodeKind extends Fields<AttemptField>, Without<CalleeField | 'dueAt'> {

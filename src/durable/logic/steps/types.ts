@@ -415,6 +415,8 @@ export interface StoredStep extends StepName {
   readonly order?: number;
   /** Set for a step that a deploy has inserted, until the function has caught up: the highest `order` at the deploy. */
   readonly insertedAtOrder?: number;
+  /** Replaces `insertedAtOrder` if the step has ended by then. Its result changes neither the function's time nor its random values. */
+  readonly wasInserted?: true;
   /** The result with which the step resolves when the function runs again. */
   readonly output?: unknown;
   /** The error with which the step rejects when the function runs again. */

@@ -97,7 +97,7 @@ export function testCrashes<Module extends object>(
  * @param test Must reset the state of its fakes, unless `options` creates them for each run.
  * @throws CrashTestFailedError at the first run that fails. The message describes the crash and how to replay
  * it, and `cause` is the error of the test. A run also fails if only its crash makes an actor fail permanently,
- * or lose the rest of an async action, or if the path of a durable function depends on the time or on chance.
+ * or lose the rest of an async action, or if the path of a durable function depends on data from outside its steps.
  * @throws CrashTestIncompleteError if the test needs more than `runsMax` runs, or is not deterministic.
  *
  * @example

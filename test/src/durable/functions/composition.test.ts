@@ -169,13 +169,16 @@ describe('`testCrashes` with a durable function', () => {
     'the time of day': () => new Date().getUTCHours() < 12,
     'a rare random choice': () => Math.random() < 0.000001,
   }))
-    it(`reports a path that depends on ${title}`, async () => {
-      const { code, message } = await rejectionOf(check(decide));
-      expect(code).to.equal('SYNOD_CRASH_TEST_FAILED');
-      expect(message).to.match(
-        /the path of the function run\/1 depends on the time.* skips '\w+' and runs '\w+'/,
-      );
+    it(`accepts a path that depends on ${title}`, async () => {
+      await check(decide);
     });
+
+  it('reports a path that depends on changing data', async () => {
+    let calls = 0;
+    const { code, message } = await rejectionOf(check(() => ++calls % 2 === 0));
+    expect(code).to.equal('SYNOD_CRASH_TEST_FAILED');
+    expect(message).to.match(/the path of the function run\/1 depends on data.* skips '\w+' and runs '\w+'/);
+  });
 
   it('accepts the time and chance inside a step', async () => {
     await check(({ step }) => step('toss', () => Math.random() < 0.5 && Date.now() > 0));

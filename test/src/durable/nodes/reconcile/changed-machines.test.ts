@@ -97,6 +97,11 @@ describe('reconciling an actor with a changed machine', () => {
       ).to.deep.equal(['b at 700']);
     });
 
+    it('computes the time left as of the entry with Temporal too', async () => {
+      const left = computed(() => 700 - Temporal.Now.instant().epochMilliseconds);
+      expect(await logOf(waiting({}), left)).to.deep.equal(['b at 700']);
+    });
+
     it('reports a new delay that needs the event, and keeps a running one', async () => {
       const fromEvent = computed(({ event }: { event: { ms: number } }) => event.ms);
       actor.start(waiting({}));
