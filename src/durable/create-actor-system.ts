@@ -70,8 +70,8 @@ export interface CreateActorSystemOptions<Config = never, Services = object>
    * executor thread of this process gets a copy. It is never stored, traced or sent to another host. Its
    * values of twelve or more characters are redacted in the errors of actors. Defaults to `undefined`.
    *
-   * It can hold primitives, plain objects, arrays, `Map`, `Set`, `Date`, `RegExp`, `Buffer`, `Uint8Array` and
-   * `process.env`. Any other value is rejected with `SYNOD_BAD_OPTION`, and so is a `config` for a module
+   * It can hold primitives, plain objects, arrays, `Map`, `Set`, `Date`, Temporal values, `RegExp`, `Buffer`,
+   * `Uint8Array` and `process.env`. Any other value is rejected with `SYNOD_BAD_OPTION`, and so is a `config` for a module
    * that exports no `provide`.
    */
   readonly config?: Config;

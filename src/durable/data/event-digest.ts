@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { isError } from '../../../actors/support/realms.ts';
+import { temporalClassOf } from '../../../actors/support/temporal.ts';
 import { RemoteActor } from '../logic/remote-actor.ts';
 import type { Codec } from './codec/codecs.ts';
 import { type CodecSource, DataCodec } from './codec/data-codec.ts';
@@ -54,6 +55,8 @@ export function digestOf(data: Uint8Array): string {
     if (descriptions.length < children.length) {
       const child = children[descriptions.length];
       if (typeof child !== 'object' || child === null) descriptions.push(describePrimitive(child));
+      // Before format 18, such a value was stored as this string.
+      else if (temporalClassOf(child) !== undefined) descriptions.push(JSON.stringify(child));
       else if (known.has(child)) descriptions.push(known.get(child)!);
       else known.set(child, `^${frames.push(frameOf(child))}`);
       continue;

@@ -1,9 +1,11 @@
 import { types } from 'node:util';
+import { temporalClassOf } from '../../../actors/support/temporal.ts';
 
 /** Converts data without cycles to values that JSON can represent. */
 export function jsonDataOf(value: unknown): unknown {
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value !== 'object' || value === null || types.isDate(value)) return value;
+  if (temporalClassOf(value) !== undefined) return String(value);
   if (Array.isArray(value) || types.isSet(value)) return Array.from(value, jsonDataOf);
   const entries = types.isMap(value) ? [...value] : Object.entries(value);
   if (entries.some(([key]) => typeof key === 'object')) return jsonDataOf(entries);

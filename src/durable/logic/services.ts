@@ -1,9 +1,11 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import type { TemporalValue } from '../../../actors/support/temporal.ts';
 
 declare const SOURCE: unique symbol;
 
 /** Objects whose properties are data, or whose methods cannot work across threads. */
-type Opaque = readonly unknown[] | Date | RegExp | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>;
+type Opaque =
+  readonly unknown[] | Date | TemporalValue | RegExp | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>;
 
 type Methods<Service> = {
   readonly [Key in keyof Service as Key extends string

@@ -9,6 +9,7 @@ import {
   type Rule,
   text,
 } from '../../../actors/support/options.ts';
+import { asDate } from '../../../actors/support/temporal.ts';
 import { BadOptionError } from '../../errors.ts';
 import { ACTOR_ID } from '../logic/addressing.ts';
 import { functionOf } from '../logic/steps/definition.ts';
@@ -37,8 +38,9 @@ const FILTER = optionsOf<ActorFilter>({
   status: oneOf(ACTOR_STATUSES),
   isPaused: flag,
   enteredBefore: {
-    expected: 'a Date, or a number of milliseconds since the Unix epoch',
-    accepts: (value) => (typeof value === 'number' || types.isDate(value)) && !Number.isNaN(Number(value)),
+    expected: 'a Date, a Temporal.Instant or ZonedDateTime, or a number of milliseconds since the Unix epoch',
+    accepts: (value) =>
+      (typeof value === 'number' || types.isDate(asDate(value))) && !Number.isNaN(Number(asDate(value))),
   },
   idPrefix: {
     expected: 'the beginning of an id: a string of up to 512 bytes in UTF-8',
@@ -81,7 +83,7 @@ export function summaryFilterOf(filter: ActorFilter | undefined): SummaryFilter 
     machine,
     matches: matches === undefined ? undefined : stateTextOf(matches),
     status,
-    enteredBefore: enteredBefore === undefined ? undefined : Number(enteredBefore),
+    enteredBefore: enteredBefore === undefined ? undefined : Number(asDate(enteredBefore)),
     idPrefix: idPrefix || undefined,
     ...(terms.length > 0 && { terms }),
     ...(isPaused !== undefined && { isPaused }),

@@ -1,4 +1,5 @@
 import type { EventObject, StateValue } from 'xstate';
+import type { PointInTime } from '../../../actors/support/temporal.ts';
 import type { MachineName, WaitOptions } from '../client/types.ts';
 import type { AttemptError } from '../logic/retry/attempt.ts';
 import type { StepName, StoredStep } from '../logic/steps/types.ts';
@@ -63,7 +64,7 @@ export interface ActorFilter<
    * Selects the actors that have had their state and status since before this time. A number is in milliseconds
    * since the Unix epoch.
    */
-  readonly enteredBefore?: Date | number;
+  readonly enteredBefore?: PointInTime | number;
   /** Selects the actors whose id starts with this string. */
   readonly idPrefix?: string;
   /**

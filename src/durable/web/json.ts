@@ -1,4 +1,5 @@
 /* The JSON form of user data, as documented in docs/reference/routes.md#values. Browsers load this module too. */
+import { TEMPORAL_CLASSES, type TemporalClass, temporalClassOf } from '../../../actors/support/temporal.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export type JsonObject = { readonly [key: string]: Json };
@@ -24,6 +25,29 @@ export function isIsoDate(text: string): boolean {
   );
 }
 
+/** A browser without `Temporal` gets the text. */
+function readTemporal([name, text]: readonly [TemporalClass, string]): unknown {
+  return globalThis.Temporal === undefined ? text : Temporal[name].from(text);
+}
+
+function isTemporalJson(json: unknown): boolean {
+  if (!Array.isArray(json) || json.length !== 2) return false;
+  const [name, text] = json;
+  if (!TEMPORAL_CLASSES.includes(name) || typeof text !== 'string') return false;
+  try {
+    readTemporal([name, text]);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns undefined for any value that is not one of `Temporal`. */
+export function temporalToJson(value: object): Json | undefined {
+  const name = temporalClassOf(value);
+  return name && { $temporal: [name, String(value)] };
+}
+
 /** The tags of plain data, which every reader accepts. */
 export const TAGS: Readonly<Record<string, Tag>> = {
   $undefined: { expected: 'true', accepts: (json) => json === true, read: () => undefined },
@@ -41,6 +65,11 @@ export const TAGS: Readonly<Record<string, Tag>> = {
     expected: 'a date in ISO 8601 format',
     accepts: (json) => json === null || (typeof json === 'string' && isIsoDate(json)),
     read: (json: string | null) => new Date(json ?? Number.NaN),
+  },
+  $temporal: {
+    expected: 'a class of Temporal and its text, such as ["PlainDate", "2026-01-31"]',
+    accepts: isTemporalJson,
+    read: readTemporal,
   },
   $bytes: {
     expected: 'a Base64 string',
@@ -157,5 +186,5 @@ function builtInToJson(value: object, kind: string, inner: (item: unknown) => Js
   if (kind === 'Set') return { $set: inner([...(value as Set<unknown>)]) };
   if (kind === 'Uint8Array')
     return { $bytes: btoa(Array.from(value as Uint8Array, (byte) => String.fromCharCode(byte)).join('')) };
-  return undefined;
+  return temporalToJson(value);
 }

@@ -64,6 +64,8 @@ export const ENCODED = -20;
  * record that hold the snapshot. It is not a value, so no release mistakes it for one.
  */
 export const STORED_APART = -21;
+/** Followed by the name of the class, and the text that `textOfTemporal` returns. */
+export const TEMPORAL = -22;
 
 export type Token = string | number | bigint | boolean | null | undefined | Buffer;
 

@@ -1,3 +1,4 @@
+import type { TemporalClass } from '../../../../actors/support/temporal.ts';
 import { IncompleteSnapshotError } from '../../logic/errors.ts';
 import { referenceTo } from '../../logic/remote-actor.ts';
 import { restoreBinary } from './binaries.ts';
@@ -5,6 +6,7 @@ import type { Codec } from './codecs.ts';
 import { createBlankError } from './error-parts.ts';
 import { defineField, recentShape, Shape, setField } from './shapes.ts';
 import * as tags from './tags.ts';
+import { restoreTemporal } from './temporals.ts';
 import { TokenReader } from './token-reader.ts';
 
 /**
@@ -149,6 +151,8 @@ export class ValueReader {
     switch (tag) {
       case tags.DATE:
         return new Date(this.#readValue() as number);
+      case tags.TEMPORAL:
+        return restoreTemporal(this.#readString() as TemporalClass, this.#readString());
       case tags.REGEXP:
         return Object.assign(new RegExp(this.#readString(), this.#readString()), {
           lastIndex: this.#readValue(),

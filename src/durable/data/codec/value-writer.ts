@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { hasOnlyEnumerableFields } from '../../../../actors/encoding/instances.ts';
 import { type BuiltInClass, isError, isPrototypeOfBuiltIn } from '../../../../actors/support/realms.ts';
+import { temporalClassOf } from '../../../../actors/support/temporal.ts';
 import { isActor } from '../../../../actors/xstate/actors.ts';
 import { addressOfActor } from '../../logic/references.ts';
 import { RemoteActor } from '../../logic/remote-actor.ts';
@@ -11,6 +12,7 @@ import type { Codec } from './codecs.ts';
 import { type DataLoss, type GetterListener, PackError } from './data-loss.ts';
 import { partsOfError } from './error-parts.ts';
 import * as tags from './tags.ts';
+import { temporalBuiltIn, textOfTemporal } from './temporals.ts';
 import type { TokenSink } from './token-writer.ts';
 import { isChildInError, pathOf, type WalkFrame, wasChildIgnored } from './walk-frame.ts';
 
@@ -269,10 +271,15 @@ export class ValueWriter {
 
   #writeBuiltIn(value: object, builtIn: BuiltInClass): void {
     const tokens = this.#tokens;
+    const temporal = temporalClassOf(value);
     this.#reportAddedProperties(value, builtIn);
     if (builtIn === DATE) {
       this.#tokens.addObject(tags.DATE, value);
       tokens.addNumber(Date.prototype.getTime.call(value));
+    } else if (temporal !== undefined) {
+      this.#tokens.addObject(tags.TEMPORAL, value);
+      tokens.addString(temporal);
+      tokens.addString(textOfTemporal(temporal, value));
     } else if (builtIn === Map) {
       const children: unknown[] = [];
       Map.prototype.forEach.call(value, (child, key) => children.push(key, child));
@@ -386,6 +393,8 @@ function builtInClassOf(value: object): BuiltInClass | undefined {
   if (types.isSet(value)) return Set;
   if (types.isRegExp(value)) return RegExp;
   if (value instanceof URL) return isRealUrl(value) ? URL : undefined;
+  const temporal = temporalClassOf(value);
+  if (temporal !== undefined) return temporalBuiltIn(temporal);
   if (!types.isBoxedPrimitive(value)) return binaryClassOf(value);
   if (types.isStringObject(value)) return String;
   if (types.isNumberObject(value)) return Number;

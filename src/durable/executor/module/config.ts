@@ -1,7 +1,8 @@
 import { types } from 'node:util';
-import { deserialize, serialize } from 'node:v8';
 import { DEPTH_MAX } from '../../../../actors/encoding/plain-data.ts';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
+import { temporalClassOf } from '../../../../actors/support/temporal.ts';
+import { DataCodec } from '../../data/codec/data-codec.ts';
 import type { AnyProvide } from '../../logic/provide.ts';
 
 /**
@@ -13,7 +14,7 @@ import type { AnyProvide } from '../../logic/provide.ts';
  */
 export function packConfig(config: unknown, provide: AnyProvide | undefined): Uint8Array | undefined {
   if (config === undefined) return undefined;
-  const packed = serialize(plainCopy(config, 'config', []));
+  const packed = new DataCodec().pack(plainCopy(config, 'config', []));
   if (provide !== undefined) return packed;
   const message =
     'config: there is no provide function to receive it. Export `provide` from the machines module, or pass it to fromMachine';
@@ -22,14 +23,14 @@ export function packConfig(config: unknown, provide: AnyProvide | undefined): Ui
 
 /** Reverses {@link packConfig}. */
 export function unpackConfig(packed: Uint8Array | undefined): unknown {
-  // A deserialized `Buffer` is a view of the input, so each caller gets its own bytes.
-  return packed === undefined ? undefined : deserialize(Buffer.from(packed));
+  return packed === undefined ? undefined : new DataCodec().unpack(packed);
 }
 
 function plainCopy(value: unknown, path: string, ancestors: readonly unknown[]): unknown {
   if (typeof value === 'function' || typeof value === 'symbol') throw notPlain(path, describeType(value));
   if (typeof value !== 'object' || value === null) return value;
   if (types.isDate(value) || types.isRegExp(value) || types.isUint8Array(value)) return value;
+  if (temporalClassOf(value) !== undefined) return value;
   if (ancestors.includes(value)) throw notPlain(path, 'a circular reference');
   if (ancestors.length === DEPTH_MAX) throw notPlain('config', `more than ${DEPTH_MAX} levels of nesting`);
   const inside = [...ancestors, value];

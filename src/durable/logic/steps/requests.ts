@@ -19,6 +19,7 @@ import type { Callee } from '../remote-invocation.ts';
 import { AN_EVENT, reply, replyWithError } from '../responses.ts';
 import { RETRY_RULES, type RetryPolicy, retryPolicy } from '../retry/policy.ts';
 import { scheduleOf } from '../schedule.ts';
+import { withoutTemporal } from './time/until.ts';
 import type {
   CallOptions,
   CancellableOptions,
@@ -130,7 +131,8 @@ const RECEIVE_OPTIONS = required(
 );
 const CODE = required(callback);
 const UNTIL = required({
-  expected: 'a number of milliseconds, a Date, or the result of `cron`',
+  expected:
+    'a number of milliseconds, a Date, a Temporal.Duration, Instant or ZonedDateTime, or the result of `cron`',
   accepts: (value) =>
     typeof value === 'number' || types.isDate(value)
       ? !Number.isNaN(Number(value))
@@ -178,8 +180,9 @@ export function methodsFor(
       checkOptions(STEP_OPTIONS, options);
       return ask(name, { kind: 'step', options, run, content: run, policy: policyOf(options) });
     },
-    sleep(name, until, options) {
+    sleep(name, given, options) {
       checkOption(NAME, name, 'name');
+      const until = withoutTemporal(given);
       checkOption(UNTIL, until, 'until');
       checkOptions(WAITING_OPTIONS, options);
       return ask(name, { kind: 'sleep', options, until });

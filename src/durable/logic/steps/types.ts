@@ -2,11 +2,11 @@ import type { AnyActorLogic, AnyEventObject, AnyStateMachine, EventObject, Outpu
 import type { Statechart } from '../../../../machines/shared/statechart.ts';
 import type { StepOutcome } from '../actor-errors.ts';
 import type { StartActorOptions } from '../addressing.ts';
-import type { CronDelay } from '../cron.ts';
 import type { EventOf, RemoteActor } from '../remote-actor.ts';
 import type { ReplyOf, RequestsOfType } from '../reply-types.ts';
 import type { AttemptError } from '../retry/attempt.ts';
 import type { RetryOptions } from '../retry/policy.ts';
+import type { Until } from './time/until.ts';
 
 /** The options of every step, wait and message. */
 export interface NameOptions {
@@ -208,8 +208,9 @@ export interface Steps<
     options?: StepOptions<Input>,
   ) => Promise<Result>;
   /**
-   * Waits for a number of milliseconds, until a date, or until the next occurrence of a `cron` schedule. The due
-   * time survives restarts, and the actor can be evicted while it waits.
+   * Waits for a number of milliseconds or a `Temporal.Duration`, until a `Date`, a `Temporal.Instant` or a
+   * `Temporal.ZonedDateTime`, or until the next occurrence of a `cron` schedule. The days, months and years of a duration
+   * are those of UTC. The due time survives restarts, and the actor can be evicted while it waits.
    *
    * Unlike the delay of a statechart, the wait can exceed 24 days under plain `createActor` too.
    *
@@ -221,7 +222,7 @@ export interface Steps<
    */
   readonly sleep: (
     name: string,
-    until: number | Date | CronDelay,
+    until: Until,
     options?: WaitingOptions & CancellableOptions,
   ) => Promise<void>;
   /**

@@ -11,6 +11,7 @@ import {
   matching,
   primitiveToJson,
   TAGS,
+  temporalToJson,
 } from '../../../durable/web/json.ts';
 import { BadOptionError } from '../../../errors.ts';
 
@@ -60,6 +61,8 @@ class JsonWriter {
     if (value instanceof RemoteActor)
       return { $actor: this.#fields({ machine: value.machine, id: value.id, path: value.path }) };
     if (types.isDate(value)) return { $date: this.write(value.toJSON()) };
+    const temporal = temporalToJson(value);
+    if (temporal !== undefined) return temporal;
     if (types.isMap(value)) return { $map: this.#items(value, value.size) };
     if (types.isSet(value)) return { $set: this.#items(value, value.size) };
     if (types.isUint8Array(value))

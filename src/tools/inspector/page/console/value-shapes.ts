@@ -28,6 +28,8 @@ export function shapeOf(json: Json): Shape {
       return literal(`${inner}n`);
     case '$date':
       return inner === null ? literal('Invalid Date') : { ...shapeOf(inner), kind: 'literal' };
+    case '$temporal':
+      return literal((inner as string[]).join(' '));
     case '$bytes':
       return literal(`Bytes (Base64) ${inner}`);
     case '$cycle':

@@ -96,7 +96,7 @@ const EXACT: Readonly<Record<string, unknown>> = {
   dates: [new Date(0), new Date(-1), new Date(8.64e15), new Date(-8.64e15)],
   'a RegExp': Object.assign(/a\/b/gu, { lastIndex: 2 }),
   'boxed primitives': [Object('ab'), Object(-0), Object(false), Object(2n ** 70n)],
-  'typed arrays': [...VIEWS, Float32Array, Float64Array, BigInt64Array, BigUint64Array].map(
+  'typed arrays': [...VIEWS, Float16Array, Float32Array, Float64Array, BigInt64Array, BigUint64Array].map(
     (View) => new View(Uint8Array.from(range(32)).buffer, 8, 2),
   ),
   'Buffers, ArrayBuffers and DataViews': [
