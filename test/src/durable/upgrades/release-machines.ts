@@ -101,6 +101,17 @@ export const everything = fromSteps(async ({ self: { id }, step, sleep, receive,
   }
 });
 
+/** Takes the path of its first execution only if a replay shows it the times of that execution, or later ones. */
+export const numbered = fromSteps(async ({ step, receive }: Steps) => {
+  const first = await step('first', (context) => [recorded('numbered/first')(context), Date.now()] as const);
+  if (Date.now() >= first[1]) await step('second', recorded('numbered/second'));
+  const number = `${crypto.randomUUID()}@${Date.now()}`;
+  await receive('end', { type: 'end' });
+  const reserved = await step('reserve', () => number);
+  await receive('end', { type: 'end' });
+  return reserved === number;
+});
+
 /** Its id is the duration of its step, which never ends in a process with `BROKEN`. `VERSION` stands for a change of its code. */
 export const lengthy = fromSteps(
   Object.assign(

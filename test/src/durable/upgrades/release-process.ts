@@ -12,12 +12,14 @@ import {
 const machines = new URL(`./release-machines${extname(import.meta.url)}`, import.meta.url);
 const PATIENT = { timeoutMs: 120_000 };
 let system: ActorSystem;
+let openedWith: object;
 
 const onWarning = ({ code, message }: Error & { code?: string }) =>
   void process.send!({ warning: { code, message } });
 
 const commands = {
   async open(options: object) {
+    openedWith = options;
     system = await createActorSystem({
       ...options,
       machines,
@@ -32,6 +34,10 @@ const commands = {
     process.env[name] = value;
   },
   close: () => system.close(),
+  async reopen(): Promise<void> {
+    await system.close();
+    await commands.open(openedWith);
+  },
   start: async (machine: string, id: string) => void (await system.start(machine, { id, ...PATIENT })),
   enqueue: async (machine: string, id: string) => void (await system.enqueue(machine, [{ id }], PATIENT)),
   queue: (method: 'pause' | 'resume' | 'describe') => system.queue('work')[method](PATIENT),

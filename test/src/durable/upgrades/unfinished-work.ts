@@ -73,8 +73,9 @@ const stepsInEveryState: Work = {
         steps.filter((other) => other === step),
         step,
       ).to.have.length.above(1);
-    // A key of the earlier release ends with the incarnation. That must also hold for the steps that have started since.
-    for (const attempt of attempts) expect(attempt).to.match(/\/step#\d+@[^/]+$/);
+    // A key of a release before 0.6.0 ends with the incarnation. The steps that have started since must keep the form of the first.
+    const form = attempts[0]!.includes('/#0@') ? /\/#0@[^/]+\/[\da-f]{16}$/ : /\/step#\d+@[^/]+$/;
+    for (const attempt of attempts) expect(attempt).to.match(form);
     const once = steps.filter((step) => /done|handled|cancelled.(running|queued)/.test(step));
     expect(once)
       .to.have.length(7)
@@ -105,6 +106,27 @@ const schedule: Work = {
   },
 };
 
+/** The earlier release has stored no seed. */
+const timesAndRandomValues: Work = {
+  async begin(worker) {
+    await worker.call('start', 'numbered', 'a');
+    await until(async () => (await worker.call('state', 'numbered', 'a')) === 'end');
+  },
+  async finish(worker, keys) {
+    await worker.call('send', 'numbered', 'a', END);
+    await until(async () =>
+      JSON.stringify(await worker.call('describe', 'numbered', 'a')).includes('"number":2'),
+    );
+    await worker.call('reopen');
+    await worker.call('send', 'numbered', 'a', END);
+    expect(await worker.call('output', 'numbered', 'a')).to.equal(true);
+    expect(readFileSync(keys, 'utf8').match(/^numbered\/\w+/gm)).to.deep.equal([
+      'numbered/first',
+      'numbered/second',
+    ]);
+  },
+};
+
 /** In the order in which the releases have added these features. */
 export const ALL_WORK: readonly Work[] = [
   statecharts,
@@ -113,6 +135,7 @@ export const ALL_WORK: readonly Work[] = [
   stepsInEveryState,
   pausedQueue,
   schedule,
+  timesAndRandomValues,
 ];
 
 const STORAGES = ['folder', 'raft', 'postgres'] as const;
@@ -134,7 +157,8 @@ export const RELEASES: readonly StoredRelease[] = [
   { commit: '33d0a70e', work: ALL_WORK.slice(0, 4), storages: STORAGES },
   { commit: 'dd82d683', work: ALL_WORK.slice(0, 5), storages: STORAGES },
   { commit: '3e78fdb7', work: ALL_WORK.slice(0, 5), storages: STORAGES },
-  { commit: '1b2fed2e', work: ALL_WORK, storages: [...STORAGES, 'paxos'], backups: STORAGES },
+  { commit: '1b2fed2e', work: ALL_WORK.slice(0, 6), storages: [...STORAGES, 'paxos'], backups: STORAGES },
+  { commit: '9385714e', work: ALL_WORK, storages: STORAGES, backups: ['folder'] },
 ];
 
 /** Returns the options of a system whose data is in `dataDir`, or in the database. */
