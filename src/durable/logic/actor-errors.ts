@@ -114,8 +114,8 @@ const UNSTORED: readonly unknown[] = [
 ];
 
 /**
- * Returns whether an actor, or one that it waited for, has failed because of a value, or because a function would have
- * dropped a step or an event. Its work may have succeeded.
+ * Returns whether an actor, or one that it waited for, has failed because of a value or a missing service, or because a
+ * function would have dropped a step or an event. Its work may have succeeded.
  */
 export function isFailureToStore(thrown: unknown): boolean {
   const { code, name } = Object(firstFailureOf(thrown));

@@ -72,8 +72,8 @@ type Async<Value> = Value extends (...values: never) => infer Result
  * argument also aborts if the calling thread is replaced or the system has closed.
  *
  * An error that is thrown or passed as an argument keeps its name, message, code, cause, stack and plain properties, and
- * loses those that hold class instances. A result that cannot be copied fails the actor, and the call never settles.
- * Outside a step or an invoked promise, the call rejects instead.
+ * loses those that hold class instances. A method that does not exist, or a result that cannot be copied, fails the actor,
+ * and the call never settles. Outside a step or an invoked promise, the call rejects instead.
  *
  * Actors begin to call services once `createActorSystem` has resolved, or has called `onOpen`. If a method fails because
  * it calls a system that is closing, the step uses up no attempt, and runs again at the next start.
@@ -127,6 +127,17 @@ export class BadServiceCallError extends SynodError {
     super(
       'SYNOD_BAD_SERVICE_CALL',
       `${nameOfService(path)} ${problem}`,
+      cause === undefined ? {} : { cause },
+    );
+  }
+}
+
+/** This process lacks a service or a method. No actor may fall back, because another process can do the work. */
+export class MissingServiceError extends SynodError {
+  constructor(problem: string, cause?: unknown) {
+    super(
+      'SYNOD_BAD_SERVICE_CALL',
+      `${problem}. If the code needs that, pass it in the \`services\` option of createActorSystem or createTestSystem in every process, and retry the actor. Otherwise, correct the code (docs/actors/services.md)`,
       cause === undefined ? {} : { cause },
     );
   }

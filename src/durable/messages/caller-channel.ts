@@ -57,8 +57,8 @@ export type ToCaller =
 export interface ServiceResult {
   readonly number: number;
   readonly isError: boolean;
-  /** Set if the method has succeeded, and the error says why its result cannot be copied. */
-  readonly isUnstorable?: boolean;
+  /** Set if the error fails the actor: the method does not exist, or has succeeded with a result that cannot be copied. */
+  readonly isFatal?: boolean;
   readonly data: Uint8Array;
 }
 

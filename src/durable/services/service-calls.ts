@@ -5,7 +5,7 @@ import type { ServiceData } from '../executor/caller/service-data.ts';
 import { isLive } from '../executor/caller/service-losses.ts';
 import { describeType } from '../executor/module/config.ts';
 import { resolveIn, type Scope, scope } from '../logic/scope.ts';
-import { BadServiceCallError } from '../logic/services.ts';
+import { MissingServiceError, nameOfService } from '../logic/services.ts';
 import { isCausedBy } from '../logic/thrown.ts';
 import type { FromCaller, ServiceCall } from '../messages/caller-channel.ts';
 
@@ -50,8 +50,8 @@ export class ServiceCalls {
       controllers: reasons.map(() => new AbortController()),
     };
     const signals = call.controllers.map(({ signal }) => signal);
-    const end = (isError: boolean, data: Uint8Array, isUnstorable = false): void => {
-      if (this.#running.delete(number)) this.#post({ number, isError, data, isUnstorable });
+    const end = (isError: boolean, data: Uint8Array, isFatal = false): void => {
+      if (this.#running.delete(number)) this.#post({ number, isError, data, isFatal });
     };
     this.#running.set(number, call);
     for (const [index, reason] of reasons.entries())
@@ -66,7 +66,8 @@ export class ServiceCalls {
       hasReturned = true;
       end(false, this.#data.pack(key, path, output));
     } catch (error) {
-      call.release = () => end(true, this.#data.packThrown(error), hasReturned);
+      const isFatal = hasReturned || error instanceof MissingServiceError;
+      call.release = () => end(true, this.#data.packThrown(error), isFatal);
       // Closing must not use up an attempt, so this one remains unfinished, and runs again at the next start.
       const isInterrupted = this.#system.isClosing() && INTERRUPTIONS.some((code) => isCausedBy(error, code));
       if (!isInterrupted || signals.some(({ aborted }) => aborted)) call.release();
@@ -113,9 +114,6 @@ export class ServiceCalls {
       // Loggers and streams return themselves only to allow chaining, which must not fail the call.
       return result === owner && isLive(owner as object) && !('then' in Object(owner)) ? undefined : result;
     }
-    throw new BadServiceCallError(
-      path,
-      `is ${describeType(member)}, and not a function. Check the name, and the \`services\` option`,
-    );
+    throw new MissingServiceError(`${nameOfService(path)} is ${describeType(member)}, and not a function`);
   }
 }

@@ -444,8 +444,8 @@ export class Activation extends InstanceServices implements InstanceOptions {
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
   fail(kind: 'threw' | 'failed', thrown: unknown, exhausted?: InputOperation): void {
-    this.deployed.code.serviceUse?.explain(thrown, {});
-    const error = this.data.redactThrown(thrown);
+    const { serviceUse } = this.deployed.code;
+    const error = this.data.redactThrown(serviceUse === undefined ? thrown : serviceUse.explain(thrown, {}));
     if (this.unsavedMacrosteps !== undefined) {
       // The repetition may not lead to an error of asynchronous code again.
       if (kind === 'failed') this.outbox.warn(new UncaughtError(error));

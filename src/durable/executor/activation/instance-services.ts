@@ -6,6 +6,7 @@ import { ChildLostError, ListenerLostError, RefusedLoadError } from '../../logic
 import { REPLY_TO } from '../../logic/responses.ts';
 import type { FailedAttempt, LimitedAttempt } from '../../logic/retry/attempt-host.ts';
 import { DeferredStepError } from '../../logic/steps/errors.ts';
+import type { ServiceUse } from '../../logic/steps/work/service-use.ts';
 import { type ActorKey, type ChildPath, machineOf, namesOf } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load } from '../../messages/executor-messages.ts';
@@ -180,6 +181,11 @@ export class InstanceServices {
 
   get services(): unknown {
     return this.deployed.code.services;
+  }
+
+  get serviceUse(): ServiceUse | undefined {
+    const { serviceUse } = this.deployed.code;
+    return serviceUse?.isRead ? serviceUse : undefined;
   }
 
   beginAdapting(): Error | undefined {

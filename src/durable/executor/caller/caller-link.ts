@@ -5,6 +5,7 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import { activeTrace } from '../../../support/tracing/open-telemetry.ts';
 import type { FailedAttempt } from '../../logic/retry/attempt-host.ts';
 import { scope } from '../../logic/scope.ts';
+import { notingMisses } from '../../logic/steps/work/service-use.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import {
   type CallerChannel,
@@ -15,7 +16,7 @@ import {
 } from '../../messages/caller-channel.ts';
 import { PendingCall } from './pending-call.ts';
 import { ServiceData, type ServiceDataOptions } from './service-data.ts';
-import { notingMisses, serviceProxy } from './service-proxy.ts';
+import { serviceProxy } from './service-proxy.ts';
 
 const PENDING_BYTES_MAX = 16 * 1024 * 1024;
 /** The estimated size of a report without its error. */
@@ -117,12 +118,12 @@ export class CallerLink {
     this.#pending.delete(number);
     if (this.#pending.size === 0) this.#port.setBusy?.(false);
     for (const remove of listeners) remove();
-    if (result.isError && !result.isUnstorable) throw this.#data.unpackThrown(result.data);
+    if (result.isError && !result.isFatal) throw this.#data.unpackThrown(result.data);
     try {
       if (result.isError) throw this.#data.unpackThrown(result.data);
       return this.#data.unpack(path, result.data);
     } catch (error) {
-      // The method has succeeded, so the call stays pending, and no `catch` runs.
+      // The method has not failed, so the call stays pending, and no `catch` runs.
       if (failActor?.(error as Error)) return new Promise(() => {});
       throw error;
     }

@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-import { scope } from '../../logic/scope.ts';
 import { BadServiceCallError, nameOfService } from '../../logic/services.ts';
 import { checkNotInBody } from '../../logic/steps/scope.ts';
 
@@ -39,15 +38,4 @@ export function serviceProxy(path: readonly string[], call: Call, dataPaths?: Re
   });
   proxies.add(proxy);
   return proxy;
-}
-
-/** Sets `Scope.missingService`. */
-export function notingMisses(services: object): object {
-  return new Proxy(services, {
-    get(target, key) {
-      const store = key in target ? undefined : scope.getStore();
-      if (store !== undefined && typeof key === 'string' && key !== 'then') store.missingService = key;
-      return Reflect.get(target, key);
-    },
-  });
 }

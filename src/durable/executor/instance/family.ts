@@ -16,6 +16,7 @@ import type { PromiseCreator } from '../../logic/retry/attempt-host.ts';
 import { ATTEMPT_ENDED } from '../../logic/retry/attempt-host.ts';
 import { scope } from '../../logic/scope.ts';
 import { functionOf } from '../../logic/steps/definition.ts';
+import type { ServiceUse } from '../../logic/steps/work/service-use.ts';
 import {
   type ActorKey,
   type ChildPath,
@@ -111,6 +112,8 @@ export interface FamilyOptions {
   /** Undefined unless the system keeps emitted events. */
   readonly recorder?: EmitRecorder | undefined;
   readonly interception?: Interception | undefined;
+  /** Set if `provide` uses the services of the system. */
+  readonly serviceUse?: ServiceUse | undefined;
   readonly cancelHold?: CancelHold | undefined;
   /**
    * Called with an input that occurs between macrosteps. The instance ignores the input until it is passed to
@@ -428,11 +431,13 @@ export class Family implements ActorHost {
     const snapshot = child.getSnapshot();
     if (isMachineSnapshot(snapshot)) gateMachine(snapshot.machine);
     this.#children.noteStart(child);
-    const { key, interception, cancelHold } = this.#options;
-    if ((interception ?? cancelHold) === undefined || !isPromise(child) || hasStarted(child)) return;
+    const { key, interception, cancelHold, serviceUse } = this.#options;
+    if ((interception ?? cancelHold ?? serviceUse) === undefined) return;
+    if (!isPromise(child) || hasStarted(child)) return;
     routePromise(child, (create, args) => {
       const run: PromiseCreator = interception ? () => interception.runPromise(key, create, args) : create;
-      return (cancelHold?.wrap(run) ?? run)(args);
+      const start = (): unknown => (cancelHold?.wrap(run) ?? run)(args);
+      return serviceUse === undefined ? start() : serviceUse.guard(start);
     });
   }
 

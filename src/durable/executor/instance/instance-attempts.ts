@@ -18,6 +18,7 @@ import type {
 import { ATTEMPT_ENDED } from '../../logic/retry/attempt-host.ts';
 import { attemptOf } from '../../logic/retry/attempt-number.ts';
 import { resolveIn, type Scope } from '../../logic/scope.ts';
+import type { ServiceUse } from '../../logic/steps/work/service-use.ts';
 import type { StepAttempts } from '../../logic/steps/work/step-attempts.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
@@ -45,6 +46,8 @@ export interface InstanceAttemptsOptions {
   readonly data?: UserData;
   readonly alarm: Alarm;
   readonly interception?: Interception | undefined;
+  /** Set if `provide` uses the services of the system. */
+  readonly serviceUse?: ServiceUse | undefined;
   readonly timeMs: () => number;
   /** See `DeliverTask.isRepeat` and `Load.unstarted`. */
   readonly isRepeat?: boolean;
@@ -256,10 +259,10 @@ export class InstanceAttempts implements DurableAttemptHost {
   }
 
   call(create: PromiseCreator, args: Parameters<PromiseCreator>[0], attempt: Scope): unknown {
-    const { key, interception } = this.#options;
-    return resolveIn({ key, ...attempt }, () =>
-      interception === undefined ? create(args) : interception.runPromise(key, create, args),
-    );
+    const { key, interception, serviceUse } = this.#options;
+    const run = (): unknown =>
+      interception === undefined ? create(args) : interception.runPromise(key, create, args);
+    return resolveIn({ key, ...attempt }, serviceUse === undefined ? run : () => serviceUse.guard(run));
   }
 
   noteFailure(error: unknown, attempt: FailedAttempt): void {

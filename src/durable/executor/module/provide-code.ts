@@ -73,7 +73,7 @@ async function call(
     return await provide(config as never, {
       onClose,
       get services() {
-        return serviceUse.read() ?? {};
+        return serviceUse.readForProvide();
       },
     });
   } catch (error) {

@@ -4,6 +4,7 @@ import type { Capacity } from '../../messages/executor-messages.ts';
 import { CancelledError } from '../actor-errors.ts';
 import { actorOf, referenceOf } from '../addressing.ts';
 import { gates } from '../gated-machine.ts';
+import { MissingServiceError } from '../services.ts';
 import { Cancellation } from './cancellation.ts';
 import {
   ADVANCE,
@@ -361,7 +362,8 @@ export class Driver implements HostedDriver {
   /** Throws the error, unless a parent must not see it. */
   #fail(error: unknown): false {
     const isInvoked = this.#host !== PLAIN_HOST && parentOf(this.#scope.self) !== undefined;
-    if (isInvoked && error instanceof DroppedWorkError) {
+    const forbidsFallback = error instanceof DroppedWorkError || error instanceof MissingServiceError;
+    if (isInvoked && forbidsFallback) {
       this.#host.failMacrostep(error);
       return false;
     }

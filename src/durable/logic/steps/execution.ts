@@ -217,6 +217,7 @@ export class Execution {
       this.#end = end;
     };
     this.hasStarted = true;
+    services.owner = this.#scope;
     // In a context of its own, the function cannot pass a store on to the executor with `enterWith`.
     const call = (): unknown =>
       captureContext().runInAsyncScope(() => scope.run(this.#scope, definition.run, steps));

@@ -89,7 +89,6 @@ describe('the services of a system', () => {
     ['a function', ({ mail }: Any) => mail.send({ done() {} }), 'was not called'],
     ['a stream', ({ mail }: Any) => mail.send(Readable.from([])), 'Readable'],
     ['a promise', ({ mail }: Any) => mail.send([Promise.resolve()]), 'Promise'],
-    ['a missing method', ({ mail }: Any) => mail.send.twice(), 'is undefined'],
     ['a property that is read', ({ mail }: Any) => `${mail.send}`, 'can only be called'],
   ] as const)
     it(`name the method, and cause no retry, for ${title}`, async () => {

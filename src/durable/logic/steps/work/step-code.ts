@@ -6,6 +6,7 @@ import { type AttemptCode, describeError } from '../../retry/attempt.ts';
 import { attemptOf } from '../../retry/attempt-number.ts';
 import { PlainHost } from '../../retry/plain-host.ts';
 import { resolveIn, scope } from '../../scope.ts';
+import { MissingServiceError } from '../../services.ts';
 import type { Call } from '../call.ts';
 import type { Environment } from '../execution.ts';
 import type { StepsHost } from '../host.ts';
@@ -70,8 +71,10 @@ export function codeOf(
       };
       // Only the user's code gets the context of the call. The executor would pass it on to other actors.
       const inStep = { ...scope.getStore(), part: 'step' } as const;
-      const rethrow = (error: unknown): never => {
-        throw environment.services.explain(error, inStep);
+      const rethrow = (thrown: unknown): never => {
+        const error = environment.services.explain(thrown, inStep);
+        if (error instanceof MissingServiceError) inStep.failActor?.(error);
+        throw error;
       };
       const call = (): unknown => {
         try {
