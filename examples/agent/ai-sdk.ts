@@ -51,6 +51,8 @@ export function durable(steps: Steps<unknown, Decision, unknown, Progress>, id: 
   function modelStep<Out>(options: StepOptions, prompt: unknown, run: (step: StepContext) => Promise<Out>) {
     signal.throwIfAborted();
     return step('model', (step) => run(step).catch((error) => Promise.reject(plainError(error, prompt))), {
+      // A model call that follows a failed tool is no cleanup.
+      cancellable: true,
       retryIf: (error) => (error as ModelError).isRetryable !== false,
       backOffMs: (error) => (error as ModelError).retryAfterMs,
       ...options,

@@ -444,7 +444,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * the cleanup. Cancelling an actor again, or after its end, has no effect.
    *
    * The cancellation waits in the mailbox behind earlier events, and neither `schemas` nor `mailboxMax` can reject it.
-   * Meanwhile, a function starts only work with `cancellable: false`. If the earlier events make it return, it finishes
+   * Meanwhile, a function starts only work that is not `cancellable`. If the earlier events make it return, it finishes
    * normally. A paused, stranded or failed function cannot process a cancellation yet, but Synod cancels its callees.
    *
    * Once a statechart has handled one cancellation, further calls succeed even without a transition. A statechart that

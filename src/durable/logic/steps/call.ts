@@ -18,13 +18,15 @@ export interface Call<Asked extends Request = Request> {
   readonly message: unknown;
   readonly context: CallContext | undefined;
   readonly fingerprint: Fingerprint | undefined;
+  /** Set if the call may belong to a cleanup: the name of the failed call that has led to it. See `Cleanups`. */
+  readonly cleansUpAfter: string | undefined;
   readonly promise: CallPromise;
   settle(result: Result): void;
 }
 
 /** Returns whether a call runs to its end in spite of a cancellation. */
-export function isProtected({ request }: Call): boolean {
-  return request.options?.cancellable === false;
+export function isProtected({ request, cleansUpAfter }: Call): boolean {
+  return request.options?.cancellable === false || cleansUpAfter !== undefined;
 }
 
 export function isAdded({ request }: Call): boolean {

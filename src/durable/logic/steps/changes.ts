@@ -1,4 +1,4 @@
-import { type Call, isAdded, isProtected } from './call.ts';
+import { type Call, isAdded } from './call.ts';
 import { describeCall } from './definition.ts';
 import { type Deviation, JobChangedError, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
@@ -86,7 +86,8 @@ function checkIncompletePath(
 function checkCleanupComesLast(standstill: Standstill): void {
   const { execution, log } = standstill;
   const late = execution.newCalls.find(
-    (call) => call.turn < execution.cancelledTurn && log.get(call.key) === undefined && !isProtected(call),
+    ({ turn, key, request }) =>
+      turn < execution.cancelledTurn && log.get(key) === undefined && request.options?.cancellable !== false,
   );
   if (late === undefined) return;
   const cancelled = log.steps.filter(({ status }) => status === 'cancelled').map(keyOf);

@@ -6,6 +6,7 @@ import { CallPromise } from '../call-promise.ts';
 import { isDataLoss } from '../errors.ts';
 import { type Scope, scope } from '../scope.ts';
 import { type Call, hasEffect } from './call.ts';
+import { Cleanups } from './cleanups.ts';
 import { type CallName, describeCall, isCancellation, type StepsDefinition } from './definition.ts';
 import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
@@ -93,6 +94,7 @@ export class Execution {
   readonly #ambient: BodyAmbient;
   readonly #log: StepLog;
   readonly #onStray: () => void;
+  readonly #cleanups = new Cleanups();
   readonly #counts = new Map<string, number>();
   /** The latest answer of `patched` for each name and id, by the key of the first such call. */
   #latestAnswers: Map<string, boolean> | undefined;
@@ -315,6 +317,7 @@ export class Execution {
     this.last = call;
     this.isReplaying = call.isReplayed;
     this.turn += 1;
+    this.#cleanups.notePassed(call, status, this.turn);
     this.insertions.notePassed(this.#orderOf(call.key));
     if (status === 'error') this.failures.push(call);
     this.#hasNewPath ||= isInserted(stored);
@@ -400,6 +403,7 @@ export class Execution {
       message,
       context,
       fingerprint: this.namesakes.note(step, request, stored),
+      cleansUpAfter: this.isCancelled ? undefined : this.#cleanups.failureBefore(name, request),
       promise: promise as CallPromise,
       settle,
     };

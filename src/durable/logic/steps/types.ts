@@ -45,7 +45,11 @@ export interface WaitingOptions extends NameOptions {
 /** The option of every method except `receive` and `patched`. */
 export interface CancellableOptions {
   /**
-   * With `false`, the step runs to its end although the function is cancelled. Defaults to `true`.
+   * With `false`, the step runs to its end although the function is cancelled.
+   *
+   * Defaults to `true`, except for the steps, messages, calls and requests that follow a caught failure, because they may be its
+   * cleanup. That exception ends with a `sleep`, `receive` or `output`, with a call that has the name of the failed one, and
+   * with a call that has `cancellable: true`.
    *
    * A `call` is protected only from the cancellation of its caller. `system.cancel(filter)` still cancels a callee that
    * matches.

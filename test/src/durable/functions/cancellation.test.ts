@@ -256,6 +256,59 @@ describe('a cancelled function', () => {
   });
 });
 
+describe('a function that is cancelled after it has caught a failure', () => {
+  const ship = ({ step }: Steps) => step('ship', fails('out of stock'), { attemptsMax: 1 });
+  const later = (context: Any) => (context.attempt === 1 ? fails('busy')() : 'done');
+  const SLOW = { backOffMs: 10_000 };
+
+  /** Cancels the function during the back-off of a step with the code `later`, and returns its output. */
+  async function cancelled(body: Body, machines?: object): Promise<unknown> {
+    const { actor, system, output } = await started(body, { machines });
+    await system.advance(100);
+    await actor.cancel();
+    await system.crash();
+    await system.advance(DAY_MS);
+    return await output();
+  }
+
+  it('finishes all steps and callees of its cleanup, even if one fails, and is cancelled at its next wait', async () => {
+    const callee = fromSteps(({ step }: Steps) => step('release', later, SLOW));
+    const body: Body = async (steps) => {
+      await ship(steps).catch(() => {});
+      await steps.step('undo', fails('down'), { attemptsMax: 1 }).catch(() => {});
+      return [
+        await steps.step('undo', later, SLOW),
+        await steps.call('release', 'callee'),
+        await steps.sleep('rest', 1000).catch(({ code }) => code),
+      ];
+    };
+    expect(await cancelled(body, { callee })).to.deep.equal(['done', 'done', CANCELLED]);
+  });
+
+  it('finishes a cleanup that follows `Promise.allSettled`', async () => {
+    const body: Body = async (steps) => {
+      await Promise.allSettled([ship(steps), steps.step('pack', later, { backOffMs: 10 })]);
+      return outcomeOf(steps.step('refund', later, SLOW));
+    };
+    expect(await cancelled(body)).to.equal('done');
+  });
+
+  const ends: Record<string, (steps: Steps) => Promise<unknown>> = {
+    'a wait': ({ sleep }) => sleep('rest', 1),
+    'a step with the name of the failed one': ({ step }) => step('ship', () => {}),
+    'a step with `cancellable: true`': ({ step }) => step('pack', () => {}, { cancellable: true }),
+  };
+  for (const [title, end] of Object.entries(ends))
+    it(`aborts a step that follows ${title}`, async () => {
+      const body: Body = async (steps) => {
+        await ship(steps).catch(() => {});
+        await end(steps);
+        return outcomeOf(steps.step('mail', later, SLOW));
+      };
+      expect(await cancelled(body)).to.equal('failed');
+    });
+});
+
 describe('`call`', () => {
   const stateOf = async (
     system: { get(machine: string, id: string): { getSnapshot(): Promise<{ value: unknown }> } },
