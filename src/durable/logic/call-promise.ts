@@ -25,6 +25,8 @@ function isDecidedRace(handlers: readonly unknown[] | undefined): boolean {
  * in which the branches of a stored run make their calls.
  */
 export class CallPromise<Value = unknown> extends Promise<Value> {
+  /** Whether `then`, `catch` or `finally` has created the promise from another one. */
+  isDerived = false;
   /** How often `await`, `Promise.race` and the like have read `constructor`. */
   #reads = 0;
   /** The arguments of each call of `then`. */
@@ -56,16 +58,30 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
     return this.#reads > 0 || this.#handlers.length > 0;
   }
 
+  /** Whether the function has given the promise, or one derived from it, a handler of its own for a rejection. */
+  get hasCatch(): boolean {
+    if (this.#handlers.some(([, onRejected]) => typeof onRejected === 'function' && !isResolver(onRejected)))
+      return true;
+    return this.#derived.some(({ hasCatch }) => hasCatch);
+  }
+
+  /** Grows whenever the function waits for the promise. */
+  get uses(): number {
+    return this.#reads + this.#handlers.length;
+  }
+
+  /** Whether the promise is a member of a race that is decided, or of a `Promise.all` that has rejected. */
+  get isInDecidedRace(): boolean {
+    return this.#handlers.some(isDecidedRace);
+  }
+
   /** Whether the function has passed the promise, or one derived from it, to `Promise.race`, `Promise.all` or the like. */
   get isCombined(): boolean {
     if (this.#reads > 0 && this.#handlers.some((handlers) => handlers.every(isResolver))) return true;
     return this.#derived.some(({ isCombined }) => isCombined);
   }
 
-  /**
-   * Whether only races that are already decided wait for the promise. False if the promise or the winner is wrapped in an
-   * async helper, whose own promise hides the race.
-   */
+  /** Whether only races that are already decided wait for the promise. False if an async helper hides the race. See `Races`. */
   get hasLostRace(): boolean {
     if (this.#reads === 0 || this.#reads !== this.#handlers.length) return false;
     while (isDecidedRace(this.#handlers[this.#lostRaces])) this.#lostRaces += 1;
@@ -84,9 +100,21 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
       () => noteCalled(onRejected),
     );
     // The result may win a race too, as in `sleep(…).then(() => 'late')`.
-    const derived = this.#chain(CallPromise, onFulfilled, onRejected);
+    const derived = this.#chain(CallPromise, onFulfilled, onRejected) as CallPromise<Next | Recovered>;
+    derived.isDerived = true;
     this.#derived.push(derived as CallPromise);
     return derived;
+  }
+
+  /** Returns a function that marks the race which the promise has just joined as decided, because its winner may be no call. */
+  forfeitOfLastRace(): () => void {
+    const [onFulfilled] = this.#handlers.at(-1) ?? [];
+    return () => noteCalled(onFulfilled);
+  }
+
+  /** Like `then`, without counting as a wait. */
+  observe(onFulfilled: () => void, onRejected: () => void): void {
+    this.#chain(Promise, onFulfilled, onRejected);
   }
 
   /** Keeps a rejection from being unhandled, without counting as a wait. */

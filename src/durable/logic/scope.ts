@@ -17,6 +17,14 @@ export interface Scope {
     readonly isCancelled: boolean;
     readonly ambient: Ambient | undefined;
   };
+  /** Set in the body of a function. See `Races.combine`. */
+  readonly races?: {
+    combine(
+      name: 'race' | 'any' | 'all',
+      members: readonly unknown[],
+      run: () => Promise<unknown>,
+    ): Promise<unknown>;
+  };
   /** The step or the promise, on its executor. */
   readonly child?: AnyActorRef;
   /** Set in a service. Says that the call waits for something that a drain holds back. */

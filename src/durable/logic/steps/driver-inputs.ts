@@ -189,7 +189,7 @@ export class DriverInputs {
   #passEvent(): boolean {
     if (this.#events.list.length === 0) return false;
     const { receivers, execution } = this.#progress;
-    const taken = this.#events.take(receivers, execution.overtaken, this.#log);
+    const taken = this.#events.take(receivers, execution, this.#log);
     if (taken === undefined) return false;
     const { call, result } = taken;
     const event = result.output as EventObject | undefined;

@@ -5,8 +5,9 @@ import { CancelledError } from '../actor-errors.ts';
 import { CallPromise } from '../call-promise.ts';
 import { isDataLoss } from '../errors.ts';
 import { type Scope, scope } from '../scope.ts';
+import { Cleanups } from './branches/cleanups.ts';
+import { Races, wrapCombinators } from './branches/races.ts';
 import { type Call, hasEffect } from './call.ts';
-import { Cleanups } from './cleanups.ts';
 import { type CallName, describeCall, isCancellation, type StepsDefinition } from './definition.ts';
 import type { Change, StepsHost } from './host.ts';
 import { Insertions, isInserted } from './insertions.ts';
@@ -61,6 +62,7 @@ export class Execution {
   readonly ahead: Set<string>;
   readonly insertions: Insertions;
   readonly namesakes: Namesakes;
+  readonly races: Races = new Races(this);
   /** The calls and the answers that the log has yet to take note of. */
   calls: Call[] = [];
   readonly answers: StoredAnswer[] = [];
@@ -116,7 +118,7 @@ export class Execution {
     this.#environment = environment;
     this.#log = log;
     this.#onStray = onStray;
-    this.#scope = { key: environment.key, part: 'body', execution: this };
+    this.#scope = { key: environment.key, part: 'body', execution: this, races: this.races };
     this.#ambient = new BodyAmbient(environment.origin, log);
     this.isReplaying = log.size > 0;
     this.#hasNewPath = environment.isRetried && !wasCutShort(log);
@@ -219,6 +221,7 @@ export class Execution {
       this.#end = end;
     };
     this.hasStarted = true;
+    wrapCombinators();
     services.owner = this.#scope;
     // In a context of its own, the function cannot pass a store on to the executor with `enterWith`.
     const call = (): unknown =>
@@ -229,7 +232,7 @@ export class Execution {
     );
   }
 
-  /** Turns the function's return into an error if that would abort a call that it has never awaited, or hide its failure. */
+  /** Turns the function's return into an error if that would abort a call that it still needs, or hide its failure. */
   #failIfWorkIsDropped(): void {
     for (const call of [...this.handledFailures, ...this.failures, ...this.waiting.values()]) {
       const problem = this.#problemAtReturn(call);
@@ -240,12 +243,17 @@ export class Execution {
   }
 
   #problemAtReturn(call: Call): 'unstarted' | 'unfinished' | 'failed' | undefined {
-    if (!hasEffect(call) || call.promise.isCombined) return undefined;
-    // Even if a helper awaits it, as the callback of a `forEach` does.
+    if (!hasEffect(call)) return undefined;
+    const { promise } = call;
+    const isLoser = promise.isInDecidedRace || this.races.mayHaveLost(call);
+    if (isLoser && promise.isCombined) return undefined;
+    // Even if it belongs to a helper that has lost a race.
     if (call.turn === this.turn && !call.isReplayed) return 'unstarted';
-    if (call.promise.isAwaited) return undefined;
     const status = this.#log.get(call.key)?.status;
-    if (status === 'done' || call.promise.isHandled) return undefined;
+    if (status === 'done' || (isLoser && promise.isHandled)) return undefined;
+    if (!this.waiting.has(call.key)) return promise.isHandled ? undefined : 'failed';
+    // Whatever awaits the call is still pending, so the function has not awaited that.
+    if (promise.hasCatch && !promise.isAwaited) return undefined;
     return status === 'error' ? 'failed' : 'unfinished';
   }
 
@@ -412,6 +420,7 @@ export class Execution {
       this.insertions.add(call, this.last === undefined ? 0 : this.#orderOf(this.last.key));
     this.waiting.set(key, call);
     this.calls.push(call);
+    this.races.noteCall(call);
     if (isFinished) this.#addReady(key);
     else this.changed.add(key);
     if (signal?.aborted) abort();

@@ -133,12 +133,13 @@ export class Progress {
 
   /**
    * The calls of `receive` that have started, in the order in which they are offered an event. The loser of a race gets none
-   * until the function awaits it again.
+   * until the function awaits it again. A call that may have lost inside a helper gets only what no other call accepts.
    */
   get receivers(): Call<ReceiveRequest>[] {
-    return [...this.execution.waiting.values()]
+    const calls = [...this.execution.waiting.values()]
       .filter(receivesEvent)
       .filter(({ key, promise }) => isRunning(this.#log.get(key)) && !promise.hasLostRace);
+    return this.execution.races.losersLast(calls);
   }
 
   /**

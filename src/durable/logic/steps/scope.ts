@@ -9,7 +9,7 @@ const PROBLEMS = {
     'awaits something other than its steps, such as a timer, a request or a signal that other code aborts, which a restart could not repeat. Move that work into a step, or use `sleep`',
   unstarted: 'was not awaited, and the function returned before it could start. Await it, or remove the call',
   unfinished:
-    'was not awaited, and the function returned before it had finished. Await its promise before the return, or call `catch` on its promise if it need not finish',
+    'was not awaited, and the function returned before it had finished. Await it, and any helper or `Promise.all` around it, and use `for…of` instead of `forEach`. If it need not finish, abort it with the option `signal` before the return, or write `step(…).catch(…)` without `await`. Then retry the actor',
   failed:
     'has failed, and the function never awaited it. `describe()` shows its error. Await its promise before the return, or call `catch` on its promise if it may fail',
   overtaken:

@@ -188,10 +188,11 @@ export interface Steps<
    * the space that is left. If there is no room to store even a short error for a step, the step does not start,
    * and the actor fails.
    *
-   * The run fails with `SYNOD_BAD_STEP` if the function returns before a step has started, even if a helper awaits that
-   * step, as in a `forEach`. It also fails if an unfinished or failed step has no handler. `Promise.all` and a helper's
-   * `await` count as handlers. If the loser of a race could call a step just before the return, abort its steps with a
-   * `signal`. No `onError` or `catch` of another actor sees these failures.
+   * The run fails with `SYNOD_BAD_STEP` if the function returns while a step is unfinished, even if a helper or a
+   * `Promise.all` awaits that step, as in a `forEach`. Exceptions are a step that has lost a race, whose `Promise.all` has
+   * rejected, or that has a `catch` and is not awaited. The run also fails if a failed step has no handler. If the loser of a
+   * race could call a step just before the return, abort its steps with a `signal`. No `onError` or `catch` of another actor
+   * sees these failures.
    *
    * To continue such a run, deploy code that keeps the promise in a variable and awaits it just before the return, and
    * retry the run. If the step has failed and another has started since, catch the error, and do the work in a new step.
@@ -232,11 +233,12 @@ export interface Steps<
   /**
    * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
    * call. A `receive` that has lost a `Promise.race` leaves later events to other calls until the function awaits it again.
-   * If the `receive` or the winner is wrapped in an async helper, abort the loser with its `signal`.
+   * Inside an async helper that has lost, it gets only the events that no other pending `receive` accepts. If the function never
+   * reads the result that the helper makes of such an event, the event becomes a dead letter when the function ends.
    *
    * A loser with a `timeoutMs` does not time out while a matching event that has arrived in time is unreceived. If a loop
-   * calls a pending `receive` again and an event matches both calls, the run fails with `SYNOD_BAD_STEP`, and a retry
-   * delivers the event again.
+   * calls a pending `receive` again, and an event matches only calls that may both have lost, the run fails with
+   * `SYNOD_BAD_STEP`, and a retry delivers the event again.
    *
    * If the function throws right after it has received an event, that event is the actor's `failedEvent`, and
    * `retry({ skip: true })` drops it.

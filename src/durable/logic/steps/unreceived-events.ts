@@ -8,6 +8,7 @@ import { REPLY_TO, replyWithError } from '../responses.ts';
 import type { Call } from './call.ts';
 import { describeCall } from './definition.ts';
 import { EventTooLargeError } from './errors.ts';
+import type { Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import type { ReceiveRequest } from './requests.ts';
 import type { Room } from './room.ts';
@@ -86,12 +87,11 @@ export class UnreceivedEvents {
 
   /**
    * Removes the oldest event that one of the calls accepts, and returns the result for that call.
-   * @param overtaken See `Execution.overtaken`.
    * @throws DroppedWorkError if that call has probably lost a race. The event then stays.
    */
   take(
     receivers: readonly Call<ReceiveRequest>[],
-    overtaken: WeakSet<Call>,
+    execution: Execution,
     log: StepLog,
   ): { readonly call: Call; readonly result: Result } | undefined {
     if (receivers.length === 0) return undefined;
@@ -109,7 +109,7 @@ export class UnreceivedEvents {
             error: this.#host.copyThrown(error),
           };
         }
-        if (overtaken.has(call)) checkNoRival(call, receivers, event);
+        checkNoRival(call, receivers, event, execution);
         if (result.status === 'error') this.#host.deadLetter(this.#self, event, 'threw');
         this.list = this.list.toSpliced(index, 1);
         this.#bytes -= this.#host.sizeOf(event);
@@ -143,6 +143,14 @@ export class UnreceivedEvents {
     for (const event of this.list) this.#host.deadLetter(this.#self, event, reason);
     this.list = [];
     this.#excess.clear();
+  }
+
+  /** Turns the events into dead letters that only the losers of races have received. */
+  reportUnheard({ races }: Execution, log: StepLog): void {
+    for (const { key } of races.unheard) {
+      const event = log.stepOf(key).output as EventObject | undefined;
+      if (event !== undefined) this.#host.deadLetter(this.#self, event, 'ended');
+    }
   }
 
   get #isRoot(): boolean {
@@ -180,9 +188,17 @@ function wouldConsume({ request }: Call<ReceiveRequest>, event: EventObject): bo
  * Concurrent branches may share a name if each waits for events of its own. Two calls that wait for the same event are
  * rounds of a loop, and an async helper may hide that neither is awaited any more.
  */
-function checkNoRival(call: Call, receivers: readonly Call<ReceiveRequest>[], event: EventObject): void {
+function checkNoRival(
+  call: Call,
+  receivers: readonly Call<ReceiveRequest>[],
+  event: EventObject,
+  { overtaken, races }: Execution,
+): void {
+  if (!overtaken.has(call) && !races.mayHaveLost(call)) return;
   const { name, id } = call.step;
   const namesakes = receivers.filter(({ step }) => step.name === name && step.id === id);
-  if (namesakes.some((other) => other !== call && wouldConsume(other, event)))
-    throw new DroppedWorkError(`the ${describeCall(call.step)}`, 'overtaken');
+  const rounds = namesakes.filter((other) => other === call || wouldConsume(other, event));
+  const earlier = rounds.find((other) => overtaken.has(other));
+  if (earlier !== undefined && rounds.length > 1)
+    throw new DroppedWorkError(`the ${describeCall(earlier.step)}`, 'overtaken');
 }

@@ -29,8 +29,9 @@ const MISTAKES: Record<string, Mistake> = {
     for (let event: unknown; event === undefined;) {
       const losers = new AbortController();
       const decide = async () => await receive('decision', { type: 'go', signal: losers.signal });
-      event = await Promise.race([decide(), sleep('limit', 1000)]);
+      event = await Promise.race([decide(), sleep('limit', 300)]);
       if (isFixed) losers.abort();
+      await sleep('pause', 600);
     }
   },
 };
@@ -76,7 +77,10 @@ for (const [name, mistake] of Object.entries(MISTAKES))
           await system.get(waiter === 'caller' ? 'pay' : waiter, '1').send({ type: 'go' });
         expect(failed).to.include(waiter);
         await system.deploy({ machines: machinesOf(true) });
-        if (waiter === 'caller') await system.get('pay', '1').retry();
+        if (waiter === 'caller') {
+          await system.get('pay', '1').retry();
+          await system.get('pay', '1').output();
+        }
         await actor.retry();
         await actor.output();
         expect(ran).to.deep.equal(['charge']);

@@ -225,32 +225,31 @@ describe('`receive`', () => {
     expect(letters).to.deep.equal([{ event: { type: 'go' }, reason: 'ended' }]);
   });
 
-  for (const [when, sentAtMs] of Object.entries({ 'in a round': 2500, 'between rounds': 3500 }))
-    it(`fails the run for an event ${when} if a helper hides the race, until a deploy aborts the losers`, async () => {
-      const body =
-        (aborts: boolean): Body =>
-        async ({ sleep, receive }) => {
-          for (let round = 1; round <= 3; round++) {
-            const losers = new AbortController();
-            const decide = async () => await receive('decision', { type: 'go', signal: losers.signal });
-            const event = await Promise.race([decide(), sleep('limit', 1000)]);
-            if (aborts) losers.abort();
-            if (event) return event;
-            await sleep('pause', 1000);
-          }
-          return 'ignored';
-        };
-      const { actor, system, failures, deploy, output } = await started(body(false));
-      await system.advance(sentAtMs);
-      await system.crash();
-      await actor.send({ type: 'go' });
-      await system.advance(0);
-      expect(failures.map(({ code }) => code)).to.deep.equal(['SYNOD_BAD_STEP']);
-      expect(failures[0].message).to.contain("the receive 'decision' was called again");
-      await deploy(body(true));
-      await actor.retry();
-      expect(await output()).to.deep.equal({ type: 'go' });
-    });
+  it('fails the run for an event between rounds if a helper hides the race, until a deploy aborts the losers', async () => {
+    const body =
+      (aborts: boolean): Body =>
+      async ({ sleep, receive }) => {
+        for (let round = 1; round <= 3; round++) {
+          const losers = new AbortController();
+          const decide = async () => await receive('decision', { type: 'go', signal: losers.signal });
+          const event = await Promise.race([decide(), sleep('limit', 1000)]);
+          if (aborts) losers.abort();
+          if (event) return event;
+          await sleep('pause', 1000);
+        }
+        return 'ignored';
+      };
+    const { actor, system, failures, deploy, output } = await started(body(false));
+    await system.advance(3500);
+    await system.crash();
+    await actor.send({ type: 'go' });
+    await system.advance(0);
+    expect(failures.map(({ code }) => code)).to.deep.equal(['SYNOD_BAD_STEP']);
+    expect(failures[0].message).to.contain("the receive 'decision' was called again");
+    await deploy(body(true));
+    await actor.retry();
+    expect(await output()).to.deep.equal({ type: 'go' });
+  });
 
   for (const optionsOf of [
     (item: number) => ({ id: item }),

@@ -61,6 +61,8 @@ export function programOf(random: Random, depth = 0): Program {
 export interface Observation {
   readonly label: string;
   readonly state: number;
+  /** Set for a call in a helper that the function never awaits. */
+  readonly isInBackground?: true;
   readonly result?: { readonly isError: boolean; readonly value: unknown };
 }
 
@@ -68,12 +70,21 @@ export function isCancellation(result: Observation['result']): boolean {
   return result?.isError === true && String(result.value).endsWith('was cancelled');
 }
 
-/** Whether a run has rightly failed because a helper, such as the loser of a race, has asked for a step just before the return. */
+/**
+ * Whether a run has rightly failed because a helper, such as the loser of a race, has asked for a step just before the return,
+ * or because a step of a helper in the background was unfinished.
+ */
 export function hasDroppedStep(
   { message }: { readonly message: string },
   trace: readonly Observation[],
   starts: readonly { readonly label: string }[],
 ): boolean {
+  if (message.includes('returned before it had finished')) {
+    const ended = new Set(trace.filter(({ result }) => result).map(({ label }) => label));
+    return trace.some(
+      ({ label, isInBackground }) => isInBackground && label.startsWith('step') && !ended.has(label),
+    );
+  }
   const begun = new Set([...starts, ...trace.filter(({ result }) => result)].map(({ label }) => label));
   const isDropped = ({ label }: Observation) => label.startsWith('step') && !begun.has(label);
   return message.includes('returned before it could start') && trace.some(isDropped);
@@ -92,9 +103,14 @@ export async function interpret(
   let state = 1;
   const counts = new Map<string, number>();
   // Choosing adds no promise job, which could decide a race.
-  const run = (part: Program, signal?: AbortSignal): Promise<unknown> =>
-    runChosen(part.kind === 'patched' ? part.parts[Number(patched!('edit'))]! : part, signal);
-  const runChosen = async (part: Program, signal?: AbortSignal): Promise<unknown> => {
+  const runIn = (part: Program, signal?: AbortSignal, isInBackground = false): Promise<unknown> =>
+    runChosen(part.kind === 'patched' ? part.parts[Number(patched!('edit'))]! : part, signal, isInBackground);
+  const runChosen = async (
+    part: Program,
+    signal: AbortSignal | undefined,
+    isInBackground: boolean,
+  ): Promise<unknown> => {
+    const run = (inner: Program, own?: AbortSignal) => runIn(inner, own, isInBackground);
     if ('name' in part) {
       if (part.kind === 'throw') throw new Error('thrown');
       const name = part.effect ?? `${part.kind} ${part.name}`;
@@ -105,7 +121,7 @@ export async function interpret(
           state = (state * 31 + letter.charCodeAt(0)) % 1_000_003;
         trace.push({ label, state, result: { isError, value } });
       };
-      trace.push({ label, state });
+      trace.push({ label, state, ...(isInBackground && { isInBackground }) });
       let value: unknown;
       try {
         value = await perform(part, { label, state }, signal);
@@ -130,7 +146,7 @@ export async function interpret(
       case 'branch':
         return run(parts[(state + offset) % parts.length]!, signal);
       case 'background':
-        run(first, signal).catch(() => {});
+        runIn(first, signal, true).catch(() => {});
         return run(second, signal);
       case 'try':
         try {
@@ -156,7 +172,7 @@ export async function interpret(
         return Promise[kind as 'all'](parts.map((inner) => run(inner, signal)));
     }
   };
-  const result = await run(program).catch(({ message }) => message);
+  const result = await runIn(program).catch(({ message }) => message);
   trace.push({ label: 'end', state });
   return [state, JSON.stringify(result)];
 }

@@ -1,7 +1,7 @@
-import type { Call } from './call.ts';
-import { isWait } from './definition.ts';
-import type { Request } from './requests.ts';
-import type { Result } from './step-log.ts';
+import type { Call } from '../call.ts';
+import { isWait } from '../definition.ts';
+import type { Request } from '../requests.ts';
+import type { Result } from '../step-log.ts';
 
 /**
  * Finds the calls that may clean up after a failure, which a cancellation must not abort.
