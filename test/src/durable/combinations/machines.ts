@@ -20,6 +20,8 @@ import { twinsOf } from './twin-machines.ts';
 
 const query = new URL(import.meta.url).searchParams;
 const [RELEASE, NODE] = [Number(query.get('release') ?? 1), query.get('node')!];
+/** The ledger knows from the plan which calls are cancellable, so a caught failure must not protect any. */
+const CANCELLABLE = { cancellable: true };
 const UNSTORABLE = {
   get receipt(): never {
     throw new Error(FAULT);
@@ -91,12 +93,16 @@ class Interpreter {
       if (!('fallback' in part) || part.fallback === 'none' || outcome !== undefined) throw error;
       if (part.fallback === 'deployed') return this.#catchSinceDeploy(part, name, error);
       this.#ledger.reacted.add(self.id);
-      await this.#steps.step(`${name}.fallback`, () => {
-        const { facts, tally } = this.#ledger;
-        tally.add(`a fallback for a ${part.kind}`);
-        facts.settled.add(name);
-        if (code === 'SYNOD_ACTOR_FAILED') facts.compensated.add(name);
-      });
+      await this.#steps.step(
+        `${name}.fallback`,
+        () => {
+          const { facts, tally } = this.#ledger;
+          tally.add(`a fallback for a ${part.kind}`);
+          facts.settled.add(name);
+          if (code === 'SYNOD_ACTOR_FAILED') facts.compensated.add(name);
+        },
+        CANCELLABLE,
+      );
       if (part.fallback === 'rethrows') throw error;
       return undefined;
     }
@@ -110,16 +116,21 @@ class Interpreter {
       input.work.includes(part) && !ledger.lineageOf(self.id).some((run) => ledger.disturbed.has(run));
     if (RELEASE < 3 || !isLast || Object(error).code !== 'SYNOD_ACTOR_FAILED') throw error;
     ledger.tally.add('a catch that a deploy has added');
-    await step(`${name}.fallback`, () => {
-      ledger.reacted.add(self.id);
-      ledger.lateFallbacks.add(name);
-    });
+    await step(
+      `${name}.fallback`,
+      () => {
+        ledger.reacted.add(self.id);
+        ledger.lateFallbacks.add(name);
+      },
+      CANCELLABLE,
+    );
     throw error;
   }
 
   async #call(part: Part, call: Call): Promise<unknown> {
     const [steps, ledger, { name }] = [this.#steps, this.#ledger, call];
-    const options = RELEASE >= (part.protectedFrom ?? Number.POSITIVE_INFINITY) ? { cancellable: false } : {};
+    const options =
+      RELEASE >= (part.protectedFrom ?? Number.POSITIVE_INFINITY) ? { cancellable: false } : CANCELLABLE;
     switch (part.kind) {
       case 'step':
         return part.deadlineMs !== undefined && limitOf(part)
@@ -194,12 +205,16 @@ class Interpreter {
     ]).finally(() => loser.abort());
     if (isLate && this.#ledger.runs.has(name)) this.#ledger.skipped.add(call.run);
     if (this.#hasFailure) this.#ledger.reacted.add(call.run);
-    await this.#steps.step(`${name}.raced`, () => {
-      const { tally, facts } = this.#ledger;
-      if (!isLate) tally.add('a result before its deadline');
-      else if (this.#ledger.runs.has(name)) tally.add('a deadline before a callee');
-      else if (!facts.keys.has(name)) tally.add('a deadline before a permit');
-    });
+    await this.#steps.step(
+      `${name}.raced`,
+      () => {
+        const { tally, facts } = this.#ledger;
+        if (!isLate) tally.add('a result before its deadline');
+        else if (this.#ledger.runs.has(name)) tally.add('a deadline before a callee');
+        else if (!facts.keys.has(name)) tally.add('a deadline before a permit');
+      },
+      CANCELLABLE,
+    );
     this.#ledger.facts.settled.add(name);
   }
 
@@ -211,7 +226,10 @@ class Interpreter {
       return receive(name, { type: 'consent', added, timeoutMs: RELEASE > 2 ? 100 : undefined });
     // A cancelled run needs its result in order to reach its stored steps.
     const needed = { ...call, isCancellable: false };
-    return step(name, (context) => this.#ledger.attempt(needed, context, NODE, async () => {}), { added });
+    return step(name, (context) => this.#ledger.attempt(needed, context, NODE, async () => {}), {
+      added,
+      ...CANCELLABLE,
+    });
   }
 
   async #attempt(part: StepPart, call: Call, context: StepContext): Promise<unknown> {
