@@ -1,7 +1,9 @@
 import { Node } from '../../../../../actors/core/node.ts';
+import { Releases } from '../../../../../actors/core/releases.ts';
 import { ResponseTimes } from '../../../../../actors/core/response-times.ts';
 import { SlowDisk } from '../../../../../actors/core/slow-disk.ts';
 import { Timeouts } from '../../../../../actors/core/timeouts.ts';
+import { LAG } from '../../../../../machines/paxos/replica/replica-catch-up.ts';
 import { emptyTail } from '../../../../../machines/replication/snapshots/snapshot-tail.ts';
 import {
   type Instrument,
@@ -11,9 +13,14 @@ import {
 import { patch } from './actor-bugs.ts';
 import type { FixedBug } from './fixed-bugs/fixed-bug.ts';
 
-function patchGetter(prototype: object, name: string, value: unknown): Disposable {
+function patchGetter(prototype: object, name: string, change: (value: never) => unknown): Disposable {
   const original = Object.getOwnPropertyDescriptor(prototype, name)!;
-  Object.defineProperty(prototype, name, { ...original, get: () => value });
+  Object.defineProperty(prototype, name, {
+    ...original,
+    get() {
+      return change(original.get!.call(this) as never);
+    },
+  });
   return { [Symbol.dispose]: () => void Object.defineProperty(prototype, name, original) };
 }
 
@@ -30,7 +37,13 @@ function fixTimers(...texts: readonly string[]): () => Disposable {
     });
 }
 
-const ignoreSlowDisk = () => patchGetter(SlowDisk.prototype, 'successors', []);
+/** The node also keeps taking turns, because its silence would otherwise cause an election. */
+function ignoreSlowDisk(): Disposable {
+  const patches = new DisposableStack();
+  patches.use(patchGetter(SlowDisk.prototype, 'successors', () => []));
+  patches.use(patchGetter(Releases.prototype, 'waiting', (turns: number) => Math.min(turns, 1)));
+  return patches;
+}
 
 const forgetProposed: Instrument = (program) => {
   for (const action of ['submit', 'answerInquiry'])
@@ -78,11 +91,17 @@ export const PROGRESS_BUGS: readonly FixedBug[] = [
       }),
   },
   {
-    what: 'a steady stream of large frames postpones every time limit',
+    what: 'a steady stream of large frames postpones the request for decisions',
     protocol: 'paxos',
-    patch: () => patch(ResponseTimes.prototype, { hasEchoed: () => false }),
+    patch() {
+      const patches = new DisposableStack();
+      patches.use(patch(ResponseTimes.prototype, { hasEchoed: () => false }));
+      patches.use(patch(LAG, { awaitsTransfers: true }));
+      return patches;
+    },
   },
   { what: 'a Paxos leader keeps the lead with a stopped disk', protocol: 'paxos', patch: ignoreSlowDisk },
+  { what: 'a Raft leader keeps the lead with a stopped disk', protocol: 'raft', patch: ignoreSlowDisk },
   {
     what: 'a follower does not relay responses',
     protocol: 'raft',
@@ -91,7 +110,7 @@ export const PROGRESS_BUGS: readonly FixedBug[] = [
   {
     what: 'a repaired node counts as one without files',
     protocol: 'raft',
-    patch: () => patchGetter(Node.prototype, 'isRepairing', undefined),
+    patch: () => patchGetter(Node.prototype, 'isRepairing', () => undefined),
     tuning: { faults: { amnesia: 2, 'slow-world': 0 } },
   },
 ];
