@@ -1,6 +1,7 @@
 import nodeCrypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { performance } from 'node:perf_hooks';
+import util from 'node:util';
 import type { RandomStream } from '../support/random-stream.ts';
 import { noteOriginal, unwrapped } from './originals.ts';
 
@@ -194,6 +195,18 @@ function wrapMonotonicClocks(): void {
   wrap(process.hrtime, 'bigint', nanoseconds);
 }
 
+/**
+ * A package may fill a pool with `Math.random`, as `uid` does. A replay would fill it with the same values, which the steps of other
+ * runs would then get again. So the ambient of a source does not apply to packages.
+ */
+function seededFraction(): number | undefined {
+  const ambient = ambientWith('random', 'Math.random');
+  if (ambient === undefined) return undefined;
+  // The first two frames are this function and the wrapper. Not every runtime can list them.
+  const caller = ambient === ambients.current ? undefined : util.getCallSites?.(3)[2];
+  return /[\\/]node_modules[\\/]/.test(caller?.scriptName ?? '') ? undefined : ambient.random.fraction();
+}
+
 /** The real functions of `crypto` run first, so that they reject invalid arguments. */
 function wrapRandom(): void {
   const stream = (): RandomStream | undefined => ambientWith('random', 'crypto')?.random;
@@ -207,7 +220,7 @@ function wrapRandom(): void {
       stream()?.fill(new Uint8Array(view.buffer, view.byteOffset, view.byteLength));
     return view;
   };
-  wrap(Math, 'random', () => ambientWith('random', 'Math.random')?.random.fraction());
+  wrap(Math, 'random', seededFraction);
   for (const owner of [crypto, nodeCrypto]) wrap(owner, 'randomUUID', () => stream()?.uuid());
   wrap(nodeCrypto, 'randomUUIDv7', () => stream()?.timeOrderedUuid(Date.now()));
   // The function of `node:crypto` with this name calls the global one.

@@ -38,9 +38,11 @@ export function temporalClassOf(value: unknown): TemporalClass | undefined {
   }
 }
 
-/** Returns the `Date` for an `Instant` or a `ZonedDateTime`, and any other value unchanged. */
+/** Returns the first `Date` that is not before an `Instant` or a `ZonedDateTime`, and any other value unchanged. */
 export function asDate<Value>(value: Value | PointInTime): Value | Date {
   const name = temporalClassOf(value);
   const isExact = name === 'Instant' || name === 'ZonedDateTime';
-  return isExact ? new Date((value as Temporal.Instant).epochMilliseconds) : (value as Value | Date);
+  if (!isExact) return value as Value | Date;
+  const { epochMilliseconds, epochNanoseconds } = value as Temporal.Instant;
+  return new Date(epochMilliseconds + (epochNanoseconds % 1_000_000n === 0n ? 0 : 1));
 }

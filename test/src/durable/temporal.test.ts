@@ -80,6 +80,17 @@ describe('Temporal', () => {
     await system.close();
   });
 
+  it('does not end a sleep before an instant between two milliseconds', async () => {
+    const { system, output } = await started(async ({ sleep }) => {
+      const deadline = Temporal.Now.instant().add({ hours: 1, microseconds: 500 });
+      await sleep('deadline', deadline);
+      return Temporal.Instant.compare(Temporal.Now.instant(), deadline);
+    });
+    await system.advance(2 * 3_600_000);
+    expect(await output()).to.equal(1);
+    await system.close();
+  });
+
   it('cannot end a sleep at a time without a zone', async () => {
     const { system, failures } = await started(({ sleep }) => sleep('day', VALUES[2] as never));
     expect(failures[0].message).to.include('Temporal.Duration, Instant or ZonedDateTime');

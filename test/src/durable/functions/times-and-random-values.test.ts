@@ -1,4 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto';
+import { runInThisContext } from 'node:vm';
 import { expect } from 'chai';
 import { createActor, toPromise, waitFor } from 'xstate';
 import { fromSteps } from '../../../../src/durable/logic/index.ts';
@@ -39,6 +40,21 @@ describe('the times and random values between the steps of a function', () => {
     await output();
     expect(executions).to.be.above(2);
     expect(counts()).to.deep.equal({ start: 1, rested: 1 });
+    await system.close();
+  });
+
+  it('do not reach a package that fills a pool with Math.random', async () => {
+    const fillPool = runInThisContext('() => Math.random()', { filename: '/app/node_modules/ids/index.js' });
+    const { see, counts } = observer();
+    const { system, actor, output } = await started(async ({ receive }) => {
+      see('pool', String(fillPool()));
+      see('own');
+      await receive('go', GO);
+    });
+    await system.crash();
+    await actor.send(GO);
+    await output();
+    expect(counts()).to.deep.equal({ pool: 2, own: 1 });
     await system.close();
   });
 
