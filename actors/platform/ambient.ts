@@ -13,11 +13,11 @@ import { noteOriginal, unwrapped } from './originals.ts';
 
 /** What the global functions return to the running code. A function whose member is missing returns its real result. */
 export interface Ambient {
-  /** For `Date` and `Temporal.Now`: the milliseconds since 1970. */
+  /** For `Date`, `Temporal.Now` and `Intl.DateTimeFormat`: the milliseconds since 1970. */
   timeMs?(): number;
-  /** For `performance.now` and `process.hrtime`. */
+  /** For `performance.now`, `process.hrtime` and `process.uptime`. */
   monotonicMs?(): number;
-  /** For `Math.random`, and for `randomUUID`, `randomUUIDv7`, `randomInt`, `randomBytes` and `getRandomValues` of `crypto`. */
+  /** For `Math.random`, and for `randomUUID`, `randomUUIDv7`, `randomInt`, `randomBytes`, `randomFillSync` and `getRandomValues` of `crypto`. */
   readonly random?: RandomStream;
 }
 
@@ -31,7 +31,7 @@ export type FindAmbient = (called: AmbientFunction) => Ambient | undefined;
 type AnyFunction = (...args: never[]) => unknown;
 
 /**
- * Longer requests get real random bytes. Libraries such as nanoid keep those in a pool, from which a replay would make them
+ * With the ambient of a source, longer requests get real random bytes. Libraries such as nanoid keep those in a pool, from which a replay would make them
  * give the same bytes to other callers again.
  */
 const SEEDED_BYTES_MAX = 128;
@@ -103,6 +103,7 @@ export function wrapGlobals(): void {
   if (wrapped?.Date === Date && wrapped.now === Date.now && wrapped.random === Math.random) return;
   wrapDate();
   wrapTemporal();
+  if (wrapped === undefined) wrapDateFormats();
   wrapMonotonicClocks();
   wrapRandom();
   // Another call would also export the fake timers of a test from `node:timers`, where they would outlast that test.
@@ -180,6 +181,23 @@ function wrapTemporal(): void {
     });
 }
 
+/** Without an argument, these methods format the current time. */
+function wrapDateFormats(): void {
+  const { prototype } = Intl.DateTimeFormat;
+  const { formatToParts } = prototype;
+  const format = Object.getOwnPropertyDescriptor(prototype, 'format')!;
+  prototype.formatToParts = function (this: Intl.DateTimeFormat, date = timeMs('Date')) {
+    return formatToParts.call(this, date);
+  } as typeof formatToParts;
+  Object.defineProperty(prototype, 'format', {
+    ...format,
+    get(this: Intl.DateTimeFormat) {
+      const bound: (date?: number) => string = format.get!.call(this);
+      return (date = timeMs('Date')) => bound(date);
+    },
+  });
+}
+
 function wrapMonotonicClocks(): void {
   const nanoseconds = (): bigint | undefined => {
     const ambient = ambientWith('monotonicMs', 'process.hrtime');
@@ -193,6 +211,10 @@ function wrapMonotonicClocks(): void {
     return [Number(elapsedNs / 1_000_000_000n), Number(elapsedNs % 1_000_000_000n)];
   });
   wrap(process.hrtime, 'bigint', nanoseconds);
+  wrap(process, 'uptime', () => {
+    const nowNs = nanoseconds();
+    return nowNs === undefined ? undefined : Number(nowNs) / 1e9;
+  });
 }
 
 /**
@@ -211,12 +233,13 @@ function seededFraction(): number | undefined {
 function wrapRandom(): void {
   const stream = (): RandomStream | undefined => ambientWith('random', 'crypto')?.random;
   const randomBytes = unwrapped(nodeCrypto.randomBytes);
+  const randomFillSync = unwrapped(nodeCrypto.randomFillSync);
   const randomInt = unwrapped(nodeCrypto.randomInt);
   const getRandomValues = unwrapped(crypto.getRandomValues).bind(crypto) as (
     view: ArrayBufferView,
   ) => ArrayBufferView;
   const seeded = (view: ArrayBufferView): ArrayBufferView => {
-    if (view.byteLength <= SEEDED_BYTES_MAX)
+    if (view.byteLength <= SEEDED_BYTES_MAX || ambients.current?.random !== undefined)
       stream()?.fill(new Uint8Array(view.buffer, view.byteOffset, view.byteLength));
     return view;
   };
@@ -225,6 +248,11 @@ function wrapRandom(): void {
   wrap(nodeCrypto, 'randomUUIDv7', () => stream()?.timeOrderedUuid(Date.now()));
   // The function of `node:crypto` with this name calls the global one.
   wrap(crypto, 'getRandomValues', (view: ArrayBufferView) => stream() && seeded(getRandomValues(view)));
+  wrap(nodeCrypto, 'randomFillSync', (view: ArrayBufferView, ...part: number[]) =>
+    part.length === 0 && ArrayBuffer.isView(view)
+      ? stream() && seeded(randomFillSync(view as Uint8Array))
+      : undefined,
+  );
   wrap(nodeCrypto, 'randomBytes', (size: number, callback?: unknown) =>
     callback === undefined ? stream() && seeded(randomBytes(size)) : undefined,
   );

@@ -6,7 +6,7 @@ import { counterpartOf, moduleUrlOf } from './module-files.ts';
 /** 96 bits in Base64. */
 const DIGEST_LENGTH = 16;
 
-/** The files that each module of this thread has imported, by URL. Packages are left out. */
+/** The files that each module of this thread has imported, by URL. Synod itself is left out. */
 const imports = new Map<string, Set<string>>();
 /** A thread loads a module once, so a later edit of its files does not change its code. */
 const digests = new Map<string, string>();
@@ -18,7 +18,7 @@ export async function traceImports<Result>(load: () => Promise<Result>): Promise
     resolve(specifier, context, nextResolve) {
       const resolved = nextResolve(specifier, context);
       const { parentURL } = context;
-      if (parentURL !== undefined && isOwnFile(specifier, resolved.url))
+      if (parentURL !== undefined && isUsersFile(specifier, resolved.url))
         imports.getOrInsertComputed(parentURL, () => new Set()).add(resolved.url);
       return resolved;
     },
@@ -43,9 +43,9 @@ export function moduleDigestOf(module: string): string {
   });
 }
 
-function isOwnFile(specifier: string, url: string): boolean {
+function isUsersFile(specifier: string, url: string): boolean {
   const isSynod = specifier === 'synod' || specifier.startsWith('synod/');
-  return !isSynod && url.startsWith('file:') && !url.includes('/node_modules/');
+  return !isSynod && url.startsWith('file:');
 }
 
 /** A loader may provide a module that has no file. */

@@ -12,7 +12,7 @@ export function batchStamper(
   return (batch) => {
     const { known } = state;
     if (!state.mayAwaitFloor && !batch.some((chunk) => known.hasAny(chunk, known.deployed))) return batch;
-    const code = state.codeCheck.inForce;
+    const code = state.codeCheck.own;
     return [encodeChunk({ kind: 'stamp', timeMs: Math.floor(timeMs()), seed: newSeed(), code }), ...batch];
   };
 }

@@ -3,7 +3,7 @@ import { wrapGlobals } from '../../../actors/platform/ambient.ts';
 import { BadOptionError, SynodError } from '../../../actors/support/errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleDigestOf, traceImports } from '../../../actors/support/module-digest.ts';
-import { type Version, versionsOf, withoutPrevious } from '../versions/application-versions.ts';
+import { lineageOf, type Version, versionsOf, withoutPrevious } from '../versions/application-versions.ts';
 import { declareCodeDigest } from '../versions/code-check.ts';
 import type { Application } from './application.ts';
 import { isBuiltIn } from './built-in.ts';
@@ -66,10 +66,18 @@ export async function loadReplicated(references: readonly ApplicationReference[]
     !isApplication(reference) && reference.options === undefined;
   if (!references.some(isImported)) return loadApplications(references);
   wrapGlobals();
-  const applications = await traceImports(() => loadApplications(references));
-  for (const [index, application] of applications.entries())
-    if (isImported(references[index]!) && !isBuiltIn(application))
-      declareCodeDigest(application, moduleDigestOf(references[index]!.module));
+  const applications: Application[] = [];
+  // One at a time, so that the same module is the first to import a shared file in every start.
+  for (const reference of references) {
+    const [application] = (await traceImports(() => loadApplications([reference]))) as [Application];
+    applications.push(application);
+    if (!isImported(reference) || isBuiltIn(application)) continue;
+    for (const code of lineageOf(application))
+      declareCodeDigest(
+        code,
+        moduleDigestOf(code === application ? reference.module : (code.module ?? reference.module)),
+      );
+  }
   return applications;
 }
 

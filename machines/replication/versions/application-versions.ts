@@ -96,11 +96,6 @@ export class ApplicationVersions {
     return this.#inForce.get(application) ?? null;
   }
 
-  /** Returns whether the version in force is the node's newest one. */
-  runsNewest(application: string): boolean {
-    return (this.#lineages.get(application)![0]!.version ?? null) === this.inForce(application);
-  }
-
   isOverridden(application: string): boolean {
     return this.#overridden.includes(application);
   }

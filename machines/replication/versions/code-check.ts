@@ -1,7 +1,7 @@
 import type { Application } from '../application/application.ts';
 import type { Batch } from '../sessions/batch.ts';
 import { type CodeDigests, stampOfSlot } from '../sessions/command.ts';
-import type { ApplicationVersions } from './application-versions.ts';
+import { type ApplicationVersions, lineageOf } from './application-versions.ts';
 import type { NodeVersions } from './rollout-rules.ts';
 
 const digests = new WeakMap<Application, string>();
@@ -19,19 +19,21 @@ export function declareCodeDigest(application: Application, digest: string): voi
  * one has applied the entry, or runs the code of the stamp. The comparison of replicas then detects different results.
  */
 export class CodeCheck {
-  /** The digest of each application's newest code. */
+  /** The digests of all versions that the node has. */
   readonly own: CodeDigests;
   /** Whether the node has started with unsaved entries of other code, and may therefore be blocked while it catches up. */
   mayBlock = false;
+  readonly #names: readonly string[];
   readonly #versions: ApplicationVersions;
   /** What the other nodes have reported about each application: the highest applied slot, and their digests. */
   readonly #others = new Map<string, { applied: number; readonly digests: Set<string> }>();
 
   constructor(applications: readonly Application[], versions: ApplicationVersions) {
-    this.own = applications.flatMap((application) => {
+    this.own = applications.flatMap(lineageOf).flatMap((application) => {
       const digest = digests.get(application);
       return digest === undefined ? [] : [[application.name, digest] as const];
     });
+    this.#names = [...new Set(this.own.map(([name]) => name))];
     this.#versions = versions;
   }
 
@@ -42,21 +44,15 @@ export class CodeCheck {
       entries.some(({ slot, batch }) => slot > applied && this.unconfirmedIn(slot, batch).length > 0);
   }
 
-  /** The digests for a stamp. They say nothing about a `previous` version, which each deploy may keep in another file. */
-  get inForce(): CodeDigests {
-    return this.own.filter(([application]) => this.#versions.runsNewest(application));
-  }
-
   /** Returns the applications whose operations in a slot must wait. */
   unconfirmedIn(slot: number, batch: Batch): string[] {
     const stamped = stampOfSlot(batch)?.code ?? [];
-    return this.inForce.flatMap(([application, own]) => {
-      const [, digest = own] = stamped.find(([name]) => name === application) ?? [];
-      if (digest === own || this.#versions.isOverridden(application)) return [];
+    return this.#names.filter((application) => {
+      const theirs = stamped.flatMap(([name, digest]) => (name === application ? digest : []));
+      if (theirs.length === 0 || this.#mayApply(application, theirs)) return false;
       const others = this.#others.get(application);
-      return others !== undefined && (others.applied >= slot || others.digests.has(digest))
-        ? []
-        : [application];
+      if (others === undefined) return true;
+      return others.applied < slot && !theirs.every((digest) => others.digests.has(digest));
     });
   }
 
@@ -66,5 +62,12 @@ export class CodeCheck {
       others.applied = Math.max(others.applied, applied);
       others.digests.add(digest);
     }
+  }
+
+  /** A node that lacks the version in force is blocked for that reason. */
+  #mayApply(application: string, theirs: readonly string[]): boolean {
+    const versions = this.#versions;
+    const code = versions.codeFor(application, versions.inForce(application));
+    return code === undefined || versions.isOverridden(application) || theirs.includes(digests.get(code)!);
   }
 }

@@ -37,7 +37,7 @@ export class VersionMissingError extends NodeRefusesError {
 }
 
 const REPLAY_REMEDY =
-  'Start the old code once and close it normally, or pass it as `previous` of a new `version`. To accept the results of ' +
+  'Start the old code once and close it normally, or pass its unchanged files as `previous` of a new `version`. To accept the results of ' +
   `the new code, give the application a \`version\`, and use the setting \`replayWithVersion\` (${MANUAL})`;
 
 /** A restarted node has applied operations again, and has got other results than before. */

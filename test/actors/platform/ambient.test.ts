@@ -1,7 +1,14 @@
-import { getRandomValues, randomBytes, randomInt, randomUUID, randomUUIDv7 } from 'node:crypto';
+import {
+  getRandomValues,
+  randomBytes,
+  randomFillSync,
+  randomInt,
+  randomUUID,
+  randomUUIDv7,
+} from 'node:crypto';
 import { mock } from 'node:test';
 import { expect } from 'chai';
-import { withAmbient } from '../../../actors/platform/ambient.ts';
+import { addAmbientSource, withAmbient } from '../../../actors/platform/ambient.ts';
 import { freshId, realClock, timeMs } from '../../../actors/platform/real-time.ts';
 import { RandomStream } from '../../../actors/support/random-stream.ts';
 import { moduleBeside } from '../../files.ts';
@@ -21,7 +28,8 @@ const RANDOM_VALUES: Record<string, () => unknown> = {
   randomUUID: () => randomUUID(),
   randomUUIDv7: () => randomUUIDv7(),
   randomInt: () => [randomInt(1e12), randomInt(-1e12, 0)],
-  randomBytes: () => randomBytes(16),
+  randomBytes: () => randomBytes(1000),
+  randomFillSync: () => randomFillSync(new Uint8Array(16)),
   getRandomValues: () => getRandomValues(new Uint8Array(16)),
 };
 
@@ -33,6 +41,13 @@ describe('an ambient', () => {
       expect(Temporal.Now.instant().epochMilliseconds).to.equal(TIME_MS);
       expect(String(Temporal.Now.plainDateTimeISO('Asia/Tokyo'))).to.equal('2020-02-03T13:05:06.007');
       expect([performance.now(), process.hrtime.bigint()]).to.deep.equal([1500, 1_500_000_000n]);
+      const years = new Intl.DateTimeFormat('en', { year: 'numeric' });
+      expect([years.format(), years.formatToParts()[0]!.value, years.format(1e12)]).to.deep.equal([
+        '2020',
+        '2020',
+        '2001',
+      ]);
+      expect(process.uptime()).to.equal(1.5);
       expect(process.hrtime([0, 600_000_000])).to.deep.equal([0, 900_000_000]);
     });
   });
@@ -57,8 +72,13 @@ describe('an ambient', () => {
   });
 
   it('leaves the pools of libraries random, and rejects invalid arguments as before', () => {
-    const pool = () => withAmbient(ambientOf('seed'), () => crypto.getRandomValues(new Uint8Array(256)));
-    expect(pool()).to.not.deep.equal(pool());
+    const remove = addAmbientSource(() => ambientOf('seed'));
+    const [pools, ids] = [256, 16].map((length) =>
+      [1, 2].map(() => crypto.getRandomValues(new Uint8Array(length))),
+    );
+    remove();
+    expect(pools![0]).to.not.deep.equal(pools![1]);
+    expect(ids![0]).to.deep.equal(ids![1]);
     expect(() => withAmbient(ambientOf('seed'), () => randomInt(5, 5))).to.throw(RangeError);
   });
 

@@ -31,8 +31,11 @@ describe('the digest of a module', () => {
     expect(await digestWith({ 'rules/rate.json': '2' })).to.not.equal(await digestWith({}));
   });
 
-  it('does not depend on the folder, on packages or on other files', async () => {
-    const changes = { 'node_modules/library/index.js': '2', 'unused.mjs': '2' };
-    expect(await digestWith(changes)).to.equal(await digestWith({}));
+  it('changes with a package', async () => {
+    expect(await digestWith({ 'node_modules/library/index.js': '2' })).to.not.equal(await digestWith({}));
+  });
+
+  it('does not depend on the folder, or on other files', async () => {
+    expect(await digestWith({ 'unused.mjs': '2' })).to.equal(await digestWith({}));
   });
 });

@@ -13,10 +13,11 @@ for (const protocol of PROTOCOL_NAMES)
   describe(`a ${protocol} cluster whose code is edited without a new version`, () => {
     for (const [old, edited] of [
       ['1', '1=2'],
+      ['1', '2 1=2'],
       ['?1', '?2'],
     ] as const)
       for (const idleMs of [0, IDLE_MS])
-        it(`keeps the results of ${old} that were acknowledged ${idleMs} ms before a kill`, async () => {
+        it(`keeps the results of ${old} that were acknowledged ${idleMs} ms before a kill, and refuses ${edited}`, async () => {
           await using releases = await Releases.start(protocol, old, UNSAVED);
           for (let count = 0; count < 3; count++) await releases.credit();
           await releases.wait(idleMs);

@@ -4,6 +4,7 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import type { NetworkSettings } from '../../../../actors/hosts/simulated/settings.ts';
 import { NodeRefusesError, type SynodError } from '../../../../actors/support/errors.ts';
 import type { Application } from '../../../../machines/replication/application/application.ts';
+import { lineageOf } from '../../../../machines/replication/versions/application-versions.ts';
 import { declareCodeDigest } from '../../../../machines/replication/versions/code-check.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
@@ -50,7 +51,8 @@ export function accountOf(release: Release): Account {
 
 export async function application(release: Release): Promise<Account> {
   const account = accountOf(release);
-  declareCodeDigest(account, release);
+  for (const [index, code] of lineageOf(account).entries())
+    declareCodeDigest(code, release.split(' ')[index]!);
   return account;
 }
 
