@@ -4,7 +4,7 @@ import { createMachine } from 'xstate';
 import { DataCodec } from '../../../../src/durable/data/codec/data-codec.ts';
 import { inputDigestOf } from '../../../../src/durable/data/input-digest.ts';
 import { fromJob, fromSteps, startActor } from '../../../../src/durable/logic/index.ts';
-import { rejectionOf } from '../../../errors.ts';
+import { codeOf, rejectionOf } from '../../../errors.ts';
 import { type Any, started } from './harness.ts';
 
 const CONFLICT = 'SYNOD_IDEMPOTENCY_CONFLICT';
@@ -31,8 +31,6 @@ async function withPayments(exported: object = {}, options: object = {}) {
   const { system, letters } = await started(() => {}, { threads: 2, machines, ...options });
   return { system, letters, paid };
 }
-
-const codeOf = async (promise: Promise<unknown>) => (await rejectionOf(promise)).code;
 
 describe('an id that is reused with another input', () => {
   for (const machine of ['payment', 'job'])

@@ -73,7 +73,7 @@ describe('a Paxos Commit cluster whose leader is cut off', () => {
     await system.expectCommit(async () => {
       const transaction = system.client.begin();
       await transaction.get('key');
-      return transaction.commit();
+      return orAborted(transaction.commit());
     });
   });
 
