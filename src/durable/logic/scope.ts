@@ -29,8 +29,8 @@ export interface Scope {
   readonly child?: AnyActorRef;
   /** Set in a service. Says that the call waits for something that a drain holds back. */
   readonly noteHeld?: () => void;
-  /** The last name that the code has looked up in vain among the services of the system. */
-  missingService?: string;
+  /** The names that the code has looked up in vain among the services of the system. */
+  missingServices?: Set<string>;
   /** Identifies the attempt. */
   readonly owner?: object;
   /** Set in an attempt, which fails if it ends without having noticed one of them. */

@@ -35,6 +35,20 @@ const USES: Record<string, object> = {
       }).catch(declined),
     ),
   },
+  '`Promise.any` in a step': {
+    run: fromSteps(({ services, step }: Any) =>
+      step('charge', () => Promise.any([Promise.try(() => services.billing.charge())])).catch(declined),
+    ),
+  },
+  'a step that looks up an optional service too': {
+    run: fromSteps(({ services, step }: Any) =>
+      step('charge', () => {
+        const { billing, audit } = services;
+        audit?.log();
+        return billing.charge();
+      }).catch(declined),
+    ),
+  },
   'an invoked function that looks the service up in its body': { run: invoking(pay) },
   'a callee': { pay, run: fromSteps(({ call }) => call('pay', 'pay').catch(declined)) },
   'an invoked promise': providing((services) => fromPromise(() => services.billing.charge())),
@@ -86,4 +100,26 @@ describe('a missing service', () => {
     );
     expect(await output()).to.equal('declined');
   });
+
+  const bugs: Record<string, (response: Any) => unknown> = {
+    'a read': (response) => response.shipment.id,
+    'a call': (response) => response.json(),
+    'a method that the service has too': (response) => response.logger.log(),
+  };
+  for (const [title, bug] of Object.entries(bugs))
+    it(`that is optional leaves the TypeError of ${title} to the retries and to \`catch\``, async () => {
+      for (const services of [undefined, { mail: {} }]) {
+        let attempts = 0;
+        const body: Body = ({ services, step }) => {
+          const ship = (): unknown => {
+            attempts += 1;
+            if (services?.audit) services.audit.log();
+            return bug({});
+          };
+          return step('ship', ship, { attemptsMax: 2 }).catch(({ name }) => name);
+        };
+        const { output } = await started(body, { services });
+        expect([await output(), attempts]).to.deep.equal(['TypeError', 2]);
+      }
+    });
 });

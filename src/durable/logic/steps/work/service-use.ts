@@ -1,8 +1,9 @@
-import { types } from 'node:util';
 import { type Scope, scope } from '../../scope.ts';
 import { MissingServiceError } from '../../services.ts';
+import { namesOfUndefined, usesOfUndefinedIn } from './undefined-uses.ts';
 
-const CAUSES_MAX = 8;
+const HINT =
+  'If the code needs that, pass it in this option of createActorSystem or createTestSystem (docs/actors/services.md)';
 
 /**
  * Hands out the services for a function or for `provide`, and recognizes the errors that missing ones cause. Code may test
@@ -32,16 +33,27 @@ export class ServiceUse {
     return notingMisses(this.read() ?? {}, this.owner);
   }
 
-  /** Returns a `MissingServiceError` if a missing service is the probable cause of a thrown value, and otherwise that value. */
-  explain(thrown: unknown, { missingService = this.owner.missingService }: Scope): unknown {
+  /**
+   * Returns a `MissingServiceError` if the code has thrown because it used a missing service, and otherwise the thrown value.
+   * A lookup alone proves nothing, because the service may be optional.
+   */
+  explain(thrown: unknown, { missingServices }: Scope): unknown {
     const hasNone = this.#isRead && this.#services === undefined;
-    if (!hasNone && missingService === undefined) return thrown;
-    const symptom = useOfUndefinedIn(thrown);
-    if (symptom === undefined) return thrown;
-    const problem = hasNone
-      ? 'This system has no `services`'
-      : `The \`services\` of this system lack '${missingService}'`;
-    return new MissingServiceError(`${symptom.message.replace(/\.$/, '')}. ${problem}`, thrown);
+    const missing = new Set([...(missingServices ?? []), ...(this.owner.missingServices ?? [])]);
+    if (hasNone) missing.add('services');
+    if (missing.size === 0 || thrown instanceof MissingServiceError) return thrown;
+    const problemWith = (names: Iterable<string>): string =>
+      hasNone
+        ? 'This system has no `services`'
+        : `The \`services\` of this system lack '${[...names].join("', '")}'`;
+    const symptoms = usesOfUndefinedIn(thrown).filter(({ message }) => !message.includes(HINT));
+    for (const symptom of symptoms) {
+      const name = namesOfUndefined(symptom).find((name) => missing.has(name));
+      if (name !== undefined) return new MissingServiceError(extended(symptom, problemWith([name])), thrown);
+    }
+    // The code may know the service by another name.
+    for (const symptom of symptoms) if (symptom === thrown) addHint(symptom, problemWith(missing));
+    return thrown;
   }
 
   /**
@@ -53,7 +65,7 @@ export class ServiceUse {
     try {
       return await code();
     } catch (thrown) {
-      const hasMissed = (store.missingService ?? this.owner.missingService) !== undefined;
+      const hasMissed = (store.missingServices ?? this.owner.missingServices) !== undefined;
       const error = hasMissed ? this.explain(thrown, store) : thrown;
       if (error instanceof MissingServiceError && store.failActor?.(error)) return new Promise(() => {});
       throw thrown;
@@ -62,26 +74,33 @@ export class ServiceUse {
 }
 
 /**
- * Sets `Scope.missingService` when code looks up a service that does not exist.
+ * Adds to `Scope.missingServices` when code looks up a service that does not exist.
  * @param outside Stands in for code that works for no actor.
  */
 export function notingMisses(services: object, outside?: Scope): object {
   return new Proxy(services, {
     get(target, key) {
       const store = key in target ? undefined : (scope.getStore() ?? outside);
-      if (store !== undefined && typeof key === 'string' && key !== 'then') store.missingService = key;
+      if (store !== undefined && typeof key === 'string' && key !== 'then') {
+        store.missingServices ??= new Set();
+        store.missingServices.add(key);
+      }
       return Reflect.get(target, key);
     },
   });
 }
 
-/** Returns the `TypeError` for a use of `undefined` that was thrown, or that other errors wrap. */
-function useOfUndefinedIn(thrown: unknown): Error | undefined {
-  let error = thrown;
-  for (let depth = 0; depth <= CAUSES_MAX && types.isNativeError(error); depth++) {
-    if (error instanceof MissingServiceError) return undefined;
-    if (error.name === 'TypeError' && /(of|is) undefined|is not a function/.test(error.message)) return error;
-    error = error.cause;
-  }
-  return undefined;
+function extended({ message }: Error, sentence: string): string {
+  return `${message.replace(/\.$/, '')}. ${sentence}`;
+}
+
+function addHint(error: Error, problem: string): void {
+  const { message, stack } = error;
+  const hinted = extended(error, `${problem}. ${HINT}`);
+  Reflect.set(
+    error,
+    'stack',
+    stack?.replace(message, () => hinted),
+  );
+  Reflect.set(error, 'message', hinted);
 }
