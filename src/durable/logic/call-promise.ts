@@ -36,13 +36,16 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
   #lostRaces = 0;
   /** Set while `then` reads `constructor`, which determines the class of its result. */
   #chainedClass: object | undefined;
+  #onUse: (() => void) | undefined;
 
   static {
     Object.defineProperty(CallPromise.prototype, 'constructor', {
       get(this: object): object {
         if (!(#reads in this)) return Promise;
-        if (this.#chainedClass === undefined) this.#reads += 1;
-        return this.#chainedClass ?? Promise;
+        if (this.#chainedClass !== undefined) return this.#chainedClass;
+        this.#reads += 1;
+        this.#noteUse();
+        return Promise;
       },
     });
   }
@@ -94,6 +97,7 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
     onRejected?: Handler<unknown, Recovered>,
   ): Promise<Next | Recovered> {
     this.#handlers.push([onFulfilled, onRejected]);
+    this.#noteUse();
     this.#chain(
       Promise,
       () => noteCalled(onFulfilled),
@@ -112,6 +116,12 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
     return () => noteCalled(onFulfilled);
   }
 
+  /** Calls `listener` when the function next waits for the promise, and for each of those derived from it so far. */
+  onNextUse(listener: () => void): void {
+    this.#onUse = listener;
+    for (const derived of this.#derived) derived.onNextUse(listener);
+  }
+
   /** Like `then`, without counting as a wait. */
   observe(onFulfilled: () => void, onRejected: () => void): void {
     this.#chain(Promise, onFulfilled, onRejected);
@@ -120,6 +130,11 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
   /** Keeps a rejection from being unhandled, without counting as a wait. */
   allowRejection(): void {
     this.#chain(Promise, undefined, () => {});
+  }
+
+  #noteUse(): void {
+    this.#onUse?.();
+    this.#onUse = undefined;
   }
 
   #chain<Next, Recovered>(
@@ -132,4 +147,12 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
     this.#chainedClass = undefined;
     return chained;
   }
+}
+
+/** Calls `onSettled` when a promise settles. For the promise of a call, that does not count as a wait. */
+export function observe(promise: Promise<unknown>, onSettled: (isFulfilled: boolean) => void): void {
+  const onFulfilled = (): void => onSettled(true);
+  const onRejected = (): void => onSettled(false);
+  if (promise instanceof CallPromise) promise.observe(onFulfilled, onRejected);
+  else void promise.then(onFulfilled, onRejected);
 }

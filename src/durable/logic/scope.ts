@@ -20,7 +20,7 @@ export interface Scope {
   /** Set in the body of a function. See `Races.combine`. */
   readonly races?: {
     combine(
-      name: 'race' | 'any' | 'all',
+      name: 'race' | 'any' | 'all' | 'allSettled',
       members: readonly unknown[],
       run: () => Promise<unknown>,
     ): Promise<unknown>;

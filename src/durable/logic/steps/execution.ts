@@ -62,7 +62,7 @@ export class Execution {
   readonly ahead: Set<string>;
   readonly insertions: Insertions;
   readonly namesakes: Namesakes;
-  readonly races: Races = new Races(this);
+  readonly races: Races;
   /** The calls and the answers that the log has yet to take note of. */
   calls: Call[] = [];
   readonly answers: StoredAnswer[] = [];
@@ -118,6 +118,7 @@ export class Execution {
     this.#environment = environment;
     this.#log = log;
     this.#onStray = onStray;
+    this.races = new Races(this, this.#cleanups);
     this.#scope = { key: environment.key, part: 'body', execution: this, races: this.races };
     this.#ambient = new BodyAmbient(environment.origin, log);
     this.isReplaying = log.size > 0;
@@ -325,7 +326,7 @@ export class Execution {
     this.last = call;
     this.isReplaying = call.isReplayed;
     this.turn += 1;
-    this.#cleanups.notePassed(call, status, this.turn);
+    this.#cleanups.notePassed(call, status);
     this.insertions.notePassed(this.#orderOf(call.key));
     if (status === 'error') this.failures.push(call);
     this.#hasNewPath ||= isInserted(stored);

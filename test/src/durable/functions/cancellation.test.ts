@@ -293,6 +293,40 @@ describe('a function that is cancelled after it has caught a failure', () => {
     expect(await cancelled(body)).to.equal('done');
   });
 
+  const failures: Record<string, (steps: Steps) => Promise<unknown>> = {
+    '`Promise.allSettled` of a pool that repeats the failed name'(steps) {
+      const first = ship(steps);
+      return Promise.allSettled([first, first.catch(() => {}).then(() => steps.step('ship', () => {}))]);
+    },
+    '`Promise.all` of a caught step': (steps) =>
+      Promise.all([ship(steps).catch(() => {}), steps.step('pack', later, { backOffMs: 10 })]),
+    async 'a late `await` of the failed step'(steps) {
+      const shipping = ship(steps).catch(() => {});
+      await steps.step('pack', later, { backOffMs: 10 });
+      await steps.step('label', () => {});
+      await shipping;
+    },
+  };
+  for (const [title, fail] of Object.entries(failures))
+    it(`finishes a cleanup that follows ${title}`, async () => {
+      const body: Body = async (steps) => {
+        await fail(steps);
+        return outcomeOf(steps.step('refund', later, SLOW));
+      };
+      expect(await cancelled(body)).to.equal('done');
+    });
+
+  const backgrounds = { step: ship, helper: async (steps: Steps) => await ship(steps) };
+  for (const [title, start] of Object.entries(backgrounds))
+    it(`aborts a step that follows the failure of a ${title} in the background`, async () => {
+      const body: Body = async (steps) => {
+        start(steps).catch(() => {});
+        await Promise.all([steps.step('reserve', later, { backOffMs: 10 })]);
+        return outcomeOf(steps.step('charge', later, SLOW));
+      };
+      expect(await cancelled(body)).to.equal('failed');
+    });
+
   const ends: Record<string, (steps: Steps) => Promise<unknown>> = {
     'a wait': ({ sleep }) => sleep('rest', 1),
     'a step with the name of the failed one': ({ step }) => step('ship', () => {}),

@@ -1,10 +1,10 @@
 import { types } from 'node:util';
-import { CallPromise } from '../../call-promise.ts';
+import { CallPromise, observe } from '../../call-promise.ts';
 import { scope } from '../../scope.ts';
 import type { Call } from '../call.ts';
+import type { Cleanups } from './cleanups.ts';
 
-/** The methods of `Promise` that can settle while some of their members are pending. */
-const COMBINATORS = ['race', 'any', 'all'] as const;
+const COMBINATORS = ['race', 'any', 'all', 'allSettled'] as const;
 type Combinator = (typeof COMBINATORS)[number];
 
 const WRAPPED = Symbol.for('synod.notesRaces');
@@ -82,14 +82,16 @@ interface Position {
  */
 export class Races {
   readonly #position: Position;
+  readonly #cleanups: Cleanups;
   readonly #losses: Loss[] = [];
   /** For each call, the index of the first loss that may concern it. All later ones may too. */
   readonly #firstLosses = new Map<Call, number>();
   /** The calls of `receive` whose results have ended an abandoned helper, by the turns of these results. */
   readonly #unheard = new Map<number, { readonly call: Call; readonly helper: Helper }>();
 
-  constructor(position: Position) {
+  constructor(position: Position, cleanups: Cleanups) {
     this.#position = position;
+    this.#cleanups = cleanups;
   }
 
   /** Calls a combinator, and observes its members. Observing its result would hide an unhandled rejection. */
@@ -98,6 +100,9 @@ export class Races {
     members: readonly unknown[],
     run: () => Promise<unknown>,
   ): Promise<unknown> {
+    if (combinator === 'all' || combinator === 'allSettled')
+      this.#cleanups.noteJoin(members, combinator === 'all');
+    if (combinator === 'allSettled') return run();
     const helpers: Helper[] = [];
     const forfeits: (() => void)[] = [];
     let isDecided = false;
@@ -182,11 +187,4 @@ export class Races {
 
 function isCall(member: unknown): member is CallPromise {
   return member instanceof CallPromise && !member.isDerived;
-}
-
-function observe(promise: Promise<unknown>, onSettled: (isFulfilled: boolean) => void): void {
-  const onFulfilled = (): void => onSettled(true);
-  const onRejected = (): void => onSettled(false);
-  if (promise instanceof CallPromise) promise.observe(onFulfilled, onRejected);
-  else void promise.then(onFulfilled, onRejected);
 }
