@@ -37,6 +37,7 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
   /** Set while `then` reads `constructor`, which determines the class of its result. */
   #chainedClass: object | undefined;
   #onUse: (() => void) | undefined;
+  #isForwarded = false;
 
   static {
     Object.defineProperty(CallPromise.prototype, 'constructor', {
@@ -46,6 +47,21 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
         this.#reads += 1;
         this.#noteUse();
         return Promise;
+      },
+    });
+    // An async function that returns a promise passes resolvers to `then` too, but in a later job than it reads `then`.
+    const { then } = CallPromise.prototype;
+    Object.defineProperty(CallPromise.prototype, 'then', {
+      get(this: object): typeof then {
+        if (!(#reads in this) || this.#reads > 0) return then;
+        let isSameJob = true;
+        void Promise.resolve().then(() => {
+          isSameJob = false;
+        });
+        return function (this: CallPromise, ...handlers) {
+          this.#isForwarded ||= isSameJob && handlers.some(isResolver);
+          return then.apply(this, handlers) as never;
+        };
       },
     });
   }
@@ -66,6 +82,11 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
     if (this.#handlers.some(([, onRejected]) => typeof onRejected === 'function' && !isResolver(onRejected)))
       return true;
     return this.#derived.some(({ hasCatch }) => hasCatch);
+  }
+
+  /** Whether the function settles a promise of its own with this one or a derived one, as in `then(resolve, reject)`. */
+  get isForwarded(): boolean {
+    return this.#isForwarded || this.#derived.some(({ isForwarded }) => isForwarded);
   }
 
   /** Grows whenever the function waits for the promise. */

@@ -246,7 +246,7 @@ export class Execution {
   #problemAtReturn(call: Call): 'unstarted' | 'unfinished' | 'failed' | undefined {
     if (!hasEffect(call)) return undefined;
     const { promise } = call;
-    const isLoser = promise.isInDecidedRace || this.races.mayHaveLost(call);
+    const isLoser = promise.isInDecidedRace || promise.isForwarded || this.races.mayHaveLost(call);
     if (isLoser && promise.isCombined) return undefined;
     // Even if it belongs to a helper that has lost a race.
     if (call.turn === this.turn && !call.isReplayed) return 'unstarted';
@@ -327,6 +327,7 @@ export class Execution {
     this.isReplaying = call.isReplayed;
     this.turn += 1;
     this.#cleanups.notePassed(call, status);
+    this.races.notePassed(call);
     this.insertions.notePassed(this.#orderOf(call.key));
     if (status === 'error') this.failures.push(call);
     this.#hasNewPath ||= isInserted(stored);

@@ -20,6 +20,11 @@ describe('a function that returns while a step is unfinished', () => {
     'an unawaited `Promise.allSettled`': (mail) => void Promise.allSettled([mail('ben')]),
     'an unawaited `Promise.all` of caught steps': (mail) => void Promise.all([mail('ben').catch(() => {})]),
     'an async `forEach`': (mail) => NAMES.forEach(async (name) => void (await mail(name))),
+    'an async `forEach` that returns its steps': (mail) => NAMES.forEach(async (name) => mail(name)),
+    'an async `forEach` beside a helper that returns a sleep': (mail, { sleep }) => {
+      NAMES.forEach(async (name) => void (await mail(name)));
+      return (async () => sleep('pause', 100))();
+    },
     'an unawaited `then`': (mail) => void mail('ben').then(() => {}),
     'an unawaited helper beside a race that a helper has won': (mail, { sleep }) => {
       void inHelper(() => mail('ben'));
@@ -41,6 +46,20 @@ describe('a function that returns while a step is unfinished', () => {
   const losers: Record<string, (mail: Mail, steps: Any) => unknown> = {
     'has lost a race inside a helper': (mail, { sleep }) =>
       Promise.race([inHelper(() => mail('ben')), sleep('limit', 100)]),
+    'has lost a race in `new Promise`': (mail, { sleep }) =>
+      new Promise((resolve, reject) => {
+        mail('ben').then(resolve, reject);
+        void inHelper(async () => resolve(await sleep('limit', 100)));
+      }),
+    'is in a helper that has lost to a sleep in `new Promise`': (mail, { sleep }) =>
+      new Promise((resolve, reject) => {
+        inHelper(() => mail('ben')).then(resolve, reject);
+        sleep('limit', 100).then(() => resolve('late'));
+      }),
+    'is in a helper that has lost to a step in `new Promise`': (mail) =>
+      new Promise((resolve, reject) => {
+        for (const member of [inHelper(() => mail('ben')), mail('ann')]) member.then(resolve, reject);
+      }),
     'has lost a race to a helper': (mail) => Promise.any([mail('ben'), inHelper(() => mail('ann'))]),
     'follows a lost race in its helper': (mail, { sleep }) =>
       Promise.race([sleep('first', 200).then(() => mail('ben')), sleep('limit', 100)]),

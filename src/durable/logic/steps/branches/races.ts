@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { CallPromise, observe } from '../../call-promise.ts';
 import { scope } from '../../scope.ts';
 import type { Call } from '../call.ts';
+import { isWait } from '../definition.ts';
 import type { Cleanups } from './cleanups.ts';
 
 const COMBINATORS = ['race', 'any', 'all', 'allSettled'] as const;
@@ -55,7 +56,8 @@ interface Helper {
 /** A race that was decided while helpers were pending. */
 interface Loss {
   readonly turn: number;
-  readonly helpers: readonly Helper[];
+  /** Absent for a race that the function has built with `new Promise`, whose losers are unknown. */
+  readonly helpers?: readonly Helper[];
 }
 
 /** Returns whether a helper has lost its race, and the function has not waited for it since. */
@@ -64,7 +66,7 @@ function isAbandoned({ promise, uses }: Helper): boolean {
 }
 
 function hasRunningLoser({ helpers }: Loss): boolean {
-  return helpers.some((helper) => !helper.isSettled && isAbandoned(helper));
+  return helpers?.some((helper) => !helper.isSettled && isAbandoned(helper)) ?? true;
 }
 
 /** What {@link Races} reads from an execution. */
@@ -130,6 +132,12 @@ export class Races {
     const result = run();
     for (const member of members) if (isCall(member)) forfeits.push(member.forfeitOfLastRace());
     return result;
+  }
+
+  /** Notes the result with which a turn begins. It may decide a race if it goes to a resolver, or from a wait to a callback. */
+  notePassed({ promise, step }: Call): void {
+    const callsBack = isWait(step.kind) && promise.isHandled && !promise.isAwaited;
+    if (callsBack || promise.isForwarded) this.#losses.push({ turn: this.#position.turn });
   }
 
   /** Notes a call that the last result has caused. */
