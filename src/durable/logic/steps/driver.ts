@@ -351,7 +351,7 @@ export class Driver implements HostedDriver {
     this.#events.refuseExcess(end !== undefined);
     if (end !== undefined) {
       this.#work.finish();
-      this.#events.reportUnheard(this.#progress.execution, this.#log);
+      this.#events.reportUnheard(this.#progress.unheard, this.#log);
       this.#close('ended');
       return false;
     }

@@ -1,4 +1,5 @@
 import type { AnyActorRef } from 'xstate';
+import { unheardIn } from './branches/unheard-events.ts';
 import { type Call, receivesEvent } from './call.ts';
 import { checkPath } from './changes.ts';
 import { isCancellation, isWait } from './definition.ts';
@@ -53,6 +54,8 @@ interface ProgressOptions {
 /** Moves a function forward on the results in its log, and adds the steps that it may start. It starts none itself. */
 export class Progress {
   execution: Execution;
+  /** See {@link unheardIn}. */
+  unheard: readonly Call[] = [];
   readonly #self: AnyActorRef;
   readonly #host: StepsHost;
   readonly #environment: Environment;
@@ -106,6 +109,7 @@ export class Progress {
       this.#registrar.registerAnswer(answer, this.#earlierCode);
     if (!execution.isBehind) this.#noteCaughtUp();
     yield* this.#handledCallees.update();
+    this.unheard = yield* unheardIn(execution, this.#environment, this.#log);
   }
 
   /** Runs the function once more without any effect, and returns how it differs. Returns undefined during a deploy. */

@@ -234,7 +234,8 @@ export interface Steps<
    * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
    * call. A `receive` that has lost a `Promise.race` leaves later events to other calls until the function awaits it again.
    * Inside an async helper that has lost, it gets only the events that no other pending `receive` accepts. If the function never
-   * reads the result that the helper makes of such an event, the event becomes a dead letter when the function ends.
+   * reads the result that the helper makes of such an event, and would make the same calls and return the same output without
+   * the event, the event becomes a dead letter when the function ends.
    *
    * A loser with a `timeoutMs` does not time out while a matching event that has arrived in time is unreceived. If a loop
    * calls a pending `receive` again, and an event matches only calls that may both have lost, the run fails with

@@ -146,8 +146,8 @@ export class UnreceivedEvents {
   }
 
   /** Turns the events into dead letters that only the losers of races have received. */
-  reportUnheard({ races }: Execution, log: StepLog): void {
-    for (const { key } of races.unheard) {
+  reportUnheard(calls: readonly Call[], log: StepLog): void {
+    for (const { key } of calls) {
       const event = log.stepOf(key).output as EventObject | undefined;
       if (event !== undefined) this.#host.deadLetter(this.#self, event, 'ended');
     }

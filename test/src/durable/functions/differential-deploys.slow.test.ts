@@ -16,6 +16,7 @@ import {
   performerOf,
   pick,
   programOf,
+  removeFinalReplay,
 } from './programs.ts';
 
 const SEEDS = isLong ? 5000 : 70;
@@ -106,7 +107,8 @@ async function check(seed: number): Promise<{ kind: string; continued: number; s
   const describe = (id: string) => system.get('run', id).describe();
   const update = async (): Promise<void> => {
     for (const [id, run] of active()) {
-      const { status, isStranded, error } = await describe(id);
+      const { status, isStranded, error, output } = await describe(id);
+      removeFinalReplay(run.traces, output);
       if (error !== undefined && !hasDroppedStep(error, run.traces.at(-1)!, run.starts)) throw error;
       run.status = isStranded ? 'stranded' : error === undefined ? (status as Run['status']) : 'done';
     }

@@ -17,6 +17,7 @@ import {
   performerOf,
   pick,
   programOf,
+  removeFinalReplay,
 } from './programs.ts';
 
 const SEEDS = isLong ? 5000 : 250;
@@ -122,6 +123,7 @@ async function check(seed: number, cancelTurn?: number) {
     }
     await system.advance(0);
     const { output, error } = await actor.describe();
+    removeFinalReplay(traces, output);
     isDropped = error !== undefined && hasDroppedStep(error, traces.at(-1)!, starts);
     if (error !== undefined && !isDropped) throw error;
     actual = { output, labels: (await notes.getSnapshot()).context.labels, trace: traces.at(-1)! };

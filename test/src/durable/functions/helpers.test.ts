@@ -123,6 +123,24 @@ describe('a `receive` in a helper that has lost a race', () => {
     expect(await sentAt(1500, body)).to.deep.equal([GO, []]);
   });
 
+  it('makes no dead letter if the loser sets a variable on which the function acts', async () => {
+    const flagging =
+      (changesOutput: boolean): Body =>
+      async ({ receive, sleep, step }) => {
+        let isApproved = false;
+        const decision = receive('decision', GO).then(() => {
+          isApproved = true;
+        });
+        await Promise.race([decision, sleep('limit', 1000)]);
+        await sleep('pause', 1000);
+        if (changesOutput) return isApproved;
+        if (isApproved) await step('pay', () => {});
+        return true;
+      };
+    for (const changesOutput of [true, false])
+      expect(await sentAt(1500, flagging(changesOutput))).to.deep.equal([true, []]);
+  });
+
   it('leaves an event to a later call if only the winner is a helper', async () => {
     const body: Body = async ({ receive, sleep }) => {
       await Promise.race([receive('early', GO), inHelper(() => sleep('limit', 1000))]);

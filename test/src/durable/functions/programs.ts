@@ -90,6 +90,12 @@ export function hasDroppedStep(
   return message.includes('returned before it could start') && trace.some(isDropped);
 }
 
+/** Removes the replay that follows the end of a run, in which Synod leaves out the events of losers to see if they matter. */
+export function removeFinalReplay(traces: Observation[][], output: unknown): void {
+  const isEnd = ({ label, state }: Observation) => label === 'end' && state === (output as unknown[])?.[0];
+  if (traces.at(-2)?.some(isEnd) && !traces.at(-1)!.some(isEnd)) traces.pop();
+}
+
 /** Performs a leaf of a program. */
 export type Perform = (leaf: Leaf, call: Observation, signal?: AbortSignal) => Promise<unknown>;
 
