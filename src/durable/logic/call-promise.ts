@@ -118,6 +118,21 @@ export class CallPromise<Value = unknown> extends Promise<Value> {
     onRejected?: Handler<unknown, Recovered>,
   ): Promise<Next | Recovered> {
     this.#handlers.push([onFulfilled, onRejected]);
+    return this.derive(onFulfilled, onRejected);
+  }
+
+  /** The inherited method reads `constructor`, and its handlers look like resolvers, so it would count as a wait. */
+  override finally(onFinally?: (() => void) | null): Promise<Value> {
+    this.#handlers.push([undefined, undefined]);
+    // biome-ignore lint/suspicious/noThenProperty: `finally` accepts any thenable
+    return Promise.prototype.finally.call({ constructor: Promise, then: this.derive.bind(this) }, onFinally);
+  }
+
+  // With `#`, TypeScript would refer to the class by an alias, which it assigns only after the static block has run.
+  private derive<Next, Recovered>(
+    onFulfilled: Handler<Value, Next>,
+    onRejected: Handler<unknown, Recovered>,
+  ): Promise<Next | Recovered> {
     this.#noteUse();
     this.#chain(
       Promise,

@@ -25,6 +25,7 @@ describe('a function that returns while a step is unfinished', () => {
       NAMES.forEach(async (name) => void (await mail(name)));
       return (async () => sleep('pause', 100))();
     },
+    'an unawaited `finally`': (mail) => void mail('ben').finally(() => {}),
     'an unawaited `then`': (mail) => void mail('ben').then(() => {}),
     'an unawaited helper beside a race that a helper has won': (mail, { sleep }) => {
       void inHelper(() => mail('ben'));
@@ -60,6 +61,10 @@ describe('a function that returns while a step is unfinished', () => {
       new Promise((resolve, reject) => {
         for (const member of [inHelper(() => mail('ben')), mail('ann')]) member.then(resolve, reject);
       }),
+    'is optional and has a `finally`': (mail) =>
+      void mail('ben')
+        .catch(() => {})
+        .finally(() => {}),
     'has lost a race to a helper': (mail) => Promise.any([mail('ben'), inHelper(() => mail('ann'))]),
     'follows a lost race in its helper': (mail, { sleep }) =>
       Promise.race([sleep('first', 200).then(() => mail('ben')), sleep('limit', 100)]),
