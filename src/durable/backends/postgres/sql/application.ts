@@ -1,4 +1,6 @@
+import { keySql } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
+import type { PostgresSettings } from '../options.ts';
 import type { Connection } from './connection.ts';
 import { quoted } from './schema.ts';
 
@@ -39,12 +41,16 @@ export async function checkApplication(
  */
 export async function claimSchema(
   connection: Connection,
-  schema: string,
+  settings: PostgresSettings,
   application: string,
 ): Promise<void> {
+  const s = quoted(settings.schema);
   const name = `decode('${Buffer.from(application).toString('hex')}', 'hex')`;
   // At a higher isolation level, the statement would fail in all but one of the processes that start together.
+  // The key comes first, because a schema that has any record before its first key accepts plain data.
   await connection.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    INSERT INTO ${quoted(schema)}.records VALUES (${SHARD}, 'application', ${name}) ON CONFLICT DO NOTHING`);
-  await checkApplication(connection, schema, application);
+    LOCK ${s}.keys IN EXCLUSIVE MODE;
+    ${keySql('use_key', settings)} WHERE NOT EXISTS (SELECT FROM ${s}.records WHERE ${ROW});
+    INSERT INTO ${s}.records VALUES (${SHARD}, 'application', ${name}) ON CONFLICT DO NOTHING`);
+  await checkApplication(connection, settings.schema, application);
 }

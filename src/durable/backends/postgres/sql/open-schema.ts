@@ -58,7 +58,7 @@ export async function openSchema(
   if (runsActors) await migrateSchema(connection, settings);
   await assertKeysFit(connection, settings, mayAddKey);
   // A process that cannot run must not take the schema.
-  if (isUnclaimed) await claimSchema(connection, settings.schema, application);
+  if (isUnclaimed) await claimSchema(connection, settings, application);
   if (excludesOldReleases) await excludeOldReleases(connection, settings.schema);
   // If this fails, the member warns and tries again.
   if (runsActors) await reviseSchema(connection, settings.schema);
