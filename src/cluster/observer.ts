@@ -1,7 +1,7 @@
 import type { Message } from '../../actors/core/address.ts';
 import type { LeaderStatus, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
 import type { Gateway } from '../client/gateway.ts';
-import { Requests, STATUS_MS_MAX } from '../client/requests.ts';
+import { Requests } from '../client/requests.ts';
 
 /** The state that a node reports. */
 export interface NodeReport {
@@ -11,6 +11,8 @@ export interface NodeReport {
 }
 
 const NAME = 'observer';
+/** A node that is neither distant nor overloaded responds within this time. */
+const PROMPT_MS = 250;
 
 /** Asks nodes for their state. */
 export class Observer {
@@ -27,7 +29,7 @@ export class Observer {
 
   /**
    * Returns the reports of the nodes that respond.
-   * @param suffice Returns whether the caller can do without the nodes that are slower than {@link STATUS_MS_MAX}.
+   * @param suffice Returns whether the caller can do without the nodes that are slower than {@link PROMPT_MS}.
    */
   async observe(
     nodes: readonly string[],
@@ -44,7 +46,7 @@ export class Observer {
       isLate = true;
       check();
     };
-    const cancel = suffice && this.#gateway.clock.after(STATUS_MS_MAX, noteLate);
+    const cancel = suffice && this.#gateway.clock.after(PROMPT_MS, noteLate);
     const asked = nodes.map(async (node, index) => {
       responses[index] = await this.#ask(node);
       check();
