@@ -15,6 +15,7 @@ export type TemporalClass = (typeof TEMPORAL_CLASSES)[number];
 
 /** An instance of a class of `Temporal`. Unlike the class itself, the type needs no `lib` that declares `Temporal`. */
 export interface TemporalValue<Class extends TemporalClass = TemporalClass> {
+  /** The name of the class, such as `Temporal.Instant`. */
   readonly [Symbol.toStringTag]: `Temporal.${Class}`;
 }
 
