@@ -65,7 +65,7 @@ function secretInHome(): string {
   }
 }
 
-/** A link makes the complete file appear at once. Unlike a rename, it never replaces the file of a faster process. */
+/** A link makes the complete file appear atomically. Unlike a rename, it never replaces the file of a faster process. */
 function createSecret(path: string): void {
   const draft = `${path}.${freshId()}`;
   try {
