@@ -62,7 +62,7 @@ describe('the trace of a cluster on threads', () => {
     }
     expect(new Set(delivered.flatMap(({ messages }) => messages))).to.include.all.keys('p2a', 'p2b', 'reply');
     const leading = of(trace, 'state').find(({ actor, on }) => actor === '0/leader' && on !== 'xstate.init');
-    expect(leading).to.deep.include({ node: '0', before: { scouting: 'waiting' } });
+    expect(leading).to.nested.include({ node: '0', 'before.scouting.pages': 'waiting' });
     for (const { atMs, sinceMs } of [...of(trace, 'flush'), ...of(trace, 'turn')])
       expect(atMs).to.be.at.least(sinceMs!);
     expect(of(trace, 'flush').length).to.be.above(20);
