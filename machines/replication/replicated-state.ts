@@ -193,7 +193,7 @@ export class ReplicatedState {
     );
   }
 
-  /** Whether the cluster may have been restored from a backup, and not have logged its floor. A replica without data cannot tell. */
+  /** Whether the cluster may have been restored from a backup, and not have logged its floor. That is unknown without data. */
   get mayAwaitFloor(): boolean {
     return this.#applied === 0 || this.#restored?.awaitsFloor === true;
   }

@@ -1,5 +1,5 @@
 /**
- * Numbers a session's inquiries about its operations in flight, and tells which replies are still meaningful. A reply
+ * Numbers a session's inquiries about its operations in flight, and determines which replies are still meaningful. A reply
  * says nothing about operations that were sent, or sent again, after its inquiry.
  */
 export class Inquiries {

@@ -200,7 +200,7 @@ function accept({ context, event }: Arguments): readonly Effect[] {
     effects.push(persist(promiseRecord(ballot)));
   }
   // A slot below the floor is already decided. If the link from the leader is slow, the local replica has not applied
-  // it yet, and can tell by the ballot whether this is the decided batch (PMMC, invariant C2).
+  // it yet, and the ballot shows whether this is the decided batch (PMMC, invariant C2).
   if (slot < context.floor)
     return [
       ...effects,

@@ -15,7 +15,7 @@ import { messageOf } from '../../../actors/platform/thread-errors.ts';
 import { isSynodError, SynodError } from '../../../actors/support/errors.ts';
 
 const FILE = '.synod-secret';
-/** Whoever occupies the port of a stopped node receives a proof, and can test guesses against it. */
+/** A process that occupies the port of a stopped node receives a proof, and can test guesses against it. */
 const LENGTH_MIN = 32;
 
 const SET_VARIABLE =
